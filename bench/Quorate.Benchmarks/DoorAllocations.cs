@@ -84,7 +84,7 @@ internal sealed record DoorAllocations(string Operation, double BytesPerRequest,
         {
             Cluster = new ClusterId(1),
             Node = new NodeId(1),
-            Bootstrap = [new ShardDescriptor(Shard, Catalog.KeyValue.Id, [new ReplicaPlace(new ReplicaId(1), new NodeId(1))])],
+            Bootstrap = [new ShardDescriptor(Shard, Catalog.KeyValue.Id, [new ReplicaLocation(new ReplicaId(1), new NodeId(1))])],
             Machines = static (shard, id) => Catalog.Base.Create(id, shard),
         },
     };

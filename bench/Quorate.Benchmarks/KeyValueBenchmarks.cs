@@ -76,7 +76,7 @@ public class KeyValueBenchmarks
     private static (TestStore Store, IStateMachine Machine) Open()
     {
         IStateMachine machine = Catalog.KeyValue.Create();
-        var store = new TestStore(new EngineKeys(machine.FilterPrefixLength, machine.CreateCompactionFilter, machine.SortsNewestFirst, machine.WrittenAt));
+        var store = new TestStore(new EngineKeys(machine.FilterPrefixLength, machine.CreateCompactionFilter, machine.SortsNewestFirst, machine.WriteSequenceOf));
         machine.Open(store.Engine);
         return (store, machine);
     }
@@ -89,7 +89,7 @@ public class KeyValueBenchmarks
             to.Machine.Apply(new CommittedCommand(to.Store.Next, default, command), to.Store.Engine, _reply);
         }
 
-        to.Machine.Finish(to.Store.Engine);
+        to.Machine.FlushBufferedWrites(to.Store.Engine);
         to.Store.Publish();
     }
 }

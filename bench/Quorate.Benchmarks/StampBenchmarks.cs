@@ -46,9 +46,9 @@ public class StampBenchmarks
     [Benchmark]
     public RequestTimes? Told()
     {
-        _times.TimesAll = true;
+        _times.TimesAllRequests = true;
         RequestTimes? times = Turns(requests: 1);
-        _times.TimesAll = false;
+        _times.TimesAllRequests = false;
         return times;
     }
 
@@ -57,7 +57,7 @@ public class StampBenchmarks
     public void Slow()
     {
         _times.BeginTurn();
-        RequestTimes? times = _times.Of(ShardId.First, new(_entry), RequestOutcome.Unknown, Stopwatch.GetTimestamp(), _times.Turn);
+        RequestTimes? times = _times.TimesOf(ShardId.First, new(_entry), RequestOutcome.Unknown, Stopwatch.GetTimestamp(), _times.TurnStart);
         _slow.TryEnter();
         _slow.Recent.Add(new SlowRequest("etcd", "KV/Put", [], RequestTimes.Slow, "ok", "", "", times));
     }
@@ -69,11 +69,11 @@ public class StampBenchmarks
         _times.BeginTurn();
         _entry++;
         _times.Progressed(ShardId.First, new(_entry), new(_entry - 1), new(_entry - 1));
-        long taken = _times.Turn;
+        long taken = _times.TurnStart;
         _times.BeginTurn();
         _times.Progressed(ShardId.First, new(_entry), new(_entry), new(_entry));
         RequestTimes? times = null;
-        for (int i = 0; i < requests; i++) { times = _times.Of(ShardId.First, new(_entry), RequestOutcome.Done, asked, taken); }
+        for (int i = 0; i < requests; i++) { times = _times.TimesOf(ShardId.First, new(_entry), RequestOutcome.Done, asked, taken); }
         _times.Published();
         return times;
     }

@@ -37,7 +37,7 @@ internal sealed class TestStore : IDisposable
     {
         Engine.RequestFlush();
         RunJobs();
-        Engine.RequestCompaction();
+        Engine.RequestCompactAll();
         RunJobs();
     }
 

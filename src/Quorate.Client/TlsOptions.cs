@@ -50,7 +50,7 @@ public sealed class TlsOptions
     internal SslClientAuthenticationOptions ToSslOptions()
     {
         var options = new SslClientAuthenticationOptions { TargetHost = ServerName };
-        if (CaFile is not null) { TrustPath.Demand(options, Certificates(CaFile)); }
+        if (CaFile is not null) { TrustPath.RequireTrustedServer(options, Certificates(CaFile)); }
         if (CertificateFile is not null)
         {
             // A context, since of a plain certificate .NET sends that one alone. What of the file is no part of the chain is left out.

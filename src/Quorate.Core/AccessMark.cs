@@ -13,10 +13,10 @@ namespace Quorate.Core;
 /// <param name="IsLocked">
 /// True if they include the cluster-wide lock, a setting that makes every keyspace reject anonymous clients.
 /// </param>
-public sealed record AccessMark(ulong Sequence, UInt128 Digest, bool IsLocked)
+public sealed record AccessVersion(ulong Sequence, UInt128 Digest, bool IsLocked)
 {
     /// <summary>The version of a keyspace that has not received any users.</summary>
-    public static AccessMark None { get; } = new(0, 0, IsLocked: false);
+    public static AccessVersion None { get; } = new(0, 0, IsLocked: false);
 
     /// <summary>
     /// True if the keyspace requires authentication, because of the cluster-wide lock or its own settings.
@@ -27,15 +27,15 @@ public sealed record AccessMark(ulong Sequence, UInt128 Digest, bool IsLocked)
     /// <summary>
     /// The user data is divided into parts. This lists their hashes, so that an update can omit unchanged parts.
     /// </summary>
-    public ImmutableArray<ulong> Parts { get; init; } = [];
+    public ImmutableArray<ulong> PartHashes { get; init; } = [];
 
     /// <summary>Decodes the output of <see cref="Write"/>.</summary>
-    public static AccessMark Read(ref ByteReader reader)
+    public static AccessVersion Read(ref ByteReader reader)
     {
-        var mark = new AccessMark(reader.VarUInt(), new UInt128(reader.U64(), reader.U64()), reader.Bool());
+        var version = new AccessVersion(reader.VarUInt(), new UInt128(reader.U64(), reader.U64()), reader.Bool());
         ulong[] parts = new ulong[reader.Count(reader.Remaining / sizeof(ulong))];
         for (int i = 0; i < parts.Length; i++) { parts[i] = reader.U64(); }
-        return mark with { Parts = [.. parts] };
+        return version with { PartHashes = [.. parts] };
     }
 
     /// <summary>Writes the mark: sequence varuint | digest, 2 u64 | locked u8 | n varuint, n u64.</summary>
@@ -46,7 +46,7 @@ public sealed record AccessMark(ulong Sequence, UInt128 Digest, bool IsLocked)
         writer.U64((ulong)(Digest >> 64));
         writer.U64((ulong)(Digest & ulong.MaxValue));
         writer.Bool(IsLocked);
-        writer.VarUInt((ulong)Parts.Length);
-        foreach (ulong part in Parts) { writer.U64(part); }
+        writer.VarUInt((ulong)PartHashes.Length);
+        foreach (ulong part in PartHashes) { writer.U64(part); }
     }
 }

@@ -47,7 +47,7 @@ public sealed class ByteWriter : IBufferWriter<byte>
     }
 
     /// <summary>Moves what was written into another buffer, and returns the previous one.</summary>
-    public byte[] Exchange(byte[] buffer)
+    public byte[] SwapBuffer(byte[] buffer)
     {
         Written.CopyTo(buffer);
         (byte[] previous, _buffer) = (_buffer, buffer);
@@ -61,9 +61,9 @@ public sealed class ByteWriter : IBufferWriter<byte>
     /// Discards the contents, and releases the buffer if it exceeds the given size. One large message then does not
     /// hold its memory forever.
     /// </summary>
-    public void Clear(int maxKept)
+    public void Clear(int maxRetainedBytes)
     {
-        if (_buffer.Length > maxKept) { _buffer = new byte[256]; }
+        if (_buffer.Length > maxRetainedBytes) { _buffer = new byte[256]; }
         Length = 0;
     }
 

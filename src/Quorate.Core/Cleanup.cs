@@ -15,33 +15,33 @@ public delegate byte[] CleanupStep(ReadOnlySpan<byte> position, long clock, ISto
 /// between replicas.
 /// </summary>
 /// <param name="interval">The minimum number of milliseconds between two passes.</param>
-/// <param name="step">Deletes rows, and calls <see cref="Expect"/> for those that it keeps.</param>
+/// <param name="step">Deletes rows, and calls <see cref="RecordExpiry"/> for those that it keeps.</param>
 public sealed class Cleanup(long interval, CleanupStep step)
 {
     /// <summary>The minimum number of milliseconds between two passes.</summary>
     public long Interval => interval;
 
     /// <summary>A lower bound on the next expiry time, by the shard's clock. Null if no row will expire.</summary>
-    public long? Due { get; private set; }
+    public long? NextExpiry { get; private set; }
 
     /// <summary>Where the current pass continues; empty between passes.</summary>
     public ReadOnlyMemory<byte> Position { get; private set; }
 
     /// <summary>
-    /// Resets the cleanup for a newly opened state, in which no row expires before <paramref name="due"/>.
+    /// Resets the cleanup for a newly opened state, in which no row expires before <paramref name="expiry"/>.
     /// </summary>
-    public void Open(long? due) => (Due, Position) = (due, default);
+    public void Reset(long? expiry) => (NextExpiry, Position) = (expiry, default);
 
     /// <summary>Records that a row expires at this time.</summary>
-    public void Expect(long due) => Due = Math.Min(Due ?? due, due);
+    public void RecordExpiry(long expiry) => NextExpiry = Math.Min(NextExpiry ?? expiry, expiry);
 
     /// <summary>Applies a step that a leader has proposed.</summary>
     public void Apply(ReadOnlySpan<byte> position, long clock, IStoreWriter store)
     {
         // A new pass recomputes NextExpiry from the rows that it keeps. If a step does not continue where the last one
         // ended, the pass may have missed rows, so another pass is due at once.
-        if (position.IsEmpty) { Due = null; }
-        else if (!position.SequenceEqual(Position.Span)) { Expect(clock); }
+        if (position.IsEmpty) { NextExpiry = null; }
+        else if (!position.SequenceEqual(Position.Span)) { RecordExpiry(clock); }
         Position = step(position, clock, store);
     }
 }

@@ -5,18 +5,18 @@ namespace Quorate.Core;
 /// <summary>A key on which transactions have conflicted with a lock or failed a condition.</summary>
 /// <param name="Hash">The hash of the untruncated name by which the lock table identifies the key.</param>
 /// <param name="Name">The first <see cref="Contention.MaxNameBytes"/> bytes of that name.</param>
-/// <param name="IsCut">True if the name was truncated.</param>
-/// <param name="Since">The Unix time of the first conflict, in milliseconds.</param>
-public sealed record ContendedKey(UInt128 Hash, ImmutableArray<byte> Name, bool IsCut, long Since)
+/// <param name="IsTruncated">True if the name was truncated.</param>
+/// <param name="FirstConflictAt">The Unix time of the first conflict, in milliseconds.</param>
+public sealed record ContendedKey(UInt128 Hash, ImmutableArray<byte> Name, bool IsTruncated, long FirstConflictAt)
 {
     /// <summary>The Unix time of the last conflict, in milliseconds.</summary>
-    public long Last { get; init; }
+    public long LastConflictAt { get; init; }
 
     /// <summary>How often a transaction found the key locked.</summary>
-    public long Locked { get; init; }
+    public long LockConflicts { get; init; }
 
     /// <summary>How often a condition on the key was false.</summary>
-    public long FalseConditions { get; init; }
+    public long FailedConditions { get; init; }
 }
 
 /// <summary>
@@ -32,7 +32,7 @@ public sealed class Contention
     public const int MaxNameBytes = 512;
 
     /// <summary>A key expires after this time without a conflict.</summary>
-    public const long KeptMilliseconds = 60_000;
+    public const long RetentionMilliseconds = 60_000;
 
     private readonly ImmutableArray<ContendedKey> _keys; // The latest first.
 
@@ -45,23 +45,24 @@ public sealed class Contention
     /// Returns the keys that have not expired at a Unix time. Timestamps can move backward, so keys that are too far in
     /// the future expire too.
     /// </summary>
-    public IEnumerable<ContendedKey> At(long now) => _keys.Where(key => Math.Abs(now - key.Last) < KeptMilliseconds);
+    public IEnumerable<ContendedKey> KeysAt(
+        long now) => _keys.Where(key => Math.Abs(now - key.LastConflictAt) < RetentionMilliseconds);
 
     /// <summary>Returns the record with one more conflict.</summary>
     /// <param name="name">The name of the key's lock.</param>
     /// <param name="hash">The hash of the name.</param>
     /// <param name="isLocked">True if the key was locked, and false if a condition on it failed.</param>
     /// <param name="now">The Unix time in milliseconds.</param>
-    public Contention With(ReadOnlySpan<byte> name, UInt128 hash, bool isLocked, long now)
+    public Contention WithConflict(ReadOnlySpan<byte> name, UInt128 hash, bool isLocked, long now)
     {
-        ContendedKey key = At(now).FirstOrDefault(one => one.Hash == hash)
+        ContendedKey key = KeysAt(now).FirstOrDefault(other => other.Hash == hash)
             ?? new(hash, [.. name[..Math.Min(name.Length, MaxNameBytes)]], name.Length > MaxNameBytes, now);
         key = key with
         {
-            Last = now,
-            Locked = key.Locked + (isLocked ? 1 : 0),
-            FalseConditions = key.FalseConditions + (isLocked ? 0 : 1),
+            LastConflictAt = now,
+            LockConflicts = key.LockConflicts + (isLocked ? 1 : 0),
+            FailedConditions = key.FailedConditions + (isLocked ? 0 : 1),
         };
-        return new([key, .. At(now).Where(one => one.Hash != hash).Take(MaxKeys - 1)]);
+        return new([key, .. KeysAt(now).Where(other => other.Hash != hash).Take(MaxKeys - 1)]);
     }
 }

@@ -14,7 +14,7 @@ public readonly record struct EpochStart(int Epoch, long Position)
     /// <summary>
     /// True if <paramref name="epoch"/> is newer than all <paramref name="starts"/>, which are oldest first.
     /// </summary>
-    public static bool IsDue(ImmutableArray<EpochStart> starts, int epoch) =>
+    public static bool IsNewEpoch(ImmutableArray<EpochStart> starts, int epoch) =>
         epoch > (starts.IsEmpty ? 0 : starts[^1].Epoch);
 
     /// <summary>Returns the epoch to which a position belongs.</summary>

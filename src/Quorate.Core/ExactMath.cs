@@ -21,28 +21,28 @@ public static class ExactMath
     private const int TableSteps = 16; // The tables have one entry per multiple of 1/16.
 
     // Machin's formula.
-    private static readonly BigInteger PiBits = (16 * InverseArc(5, -1)) - (4 * InverseArc(239, -1));
+    private static readonly BigInteger PiBits = (16 * ArcOfReciprocal(5, -1)) - (4 * ArcOfReciprocal(239, -1));
     private static readonly ulong[] TwoOverPi = MakeTwoOverPi();
     private static readonly Pair Pi = ToPair(PiBits);
     private static readonly Pair HalfPi = new(Pi.High / 2, Pi.Low / 2);
-    private static readonly Pair Ln2 = ToPair(2 * InverseArc(3, 1));
-    private static readonly Pair[] ExpTerms = Terms(9, static k => (k + 1, 1));
-    private static readonly Pair[] SinTerms = Terms(14, static k => (2 * k * ((2 * k) + 1), -1));
-    private static readonly Pair[] CosTerms = Terms(15, static k => ((2 * k) - 1) * 2 * k is var divisor ? (divisor, -1) : default);
+    private static readonly Pair Ln2 = ToPair(2 * ArcOfReciprocal(3, 1));
+    private static readonly Pair[] ExpTerms = MakeCoefficients(9, static k => (k + 1, 1));
+    private static readonly Pair[] SinTerms = MakeCoefficients(14, static k => (2 * k * ((2 * k) + 1), -1));
+    private static readonly Pair[] CosTerms = MakeCoefficients(15, static k => ((2 * k) - 1) * 2 * k is var divisor ? (divisor, -1) : default);
     private static readonly Pair[] AtanTerms = [.. Enumerable.Range(0, 12).Select(static k => new Pair(k % 2 == 0 ? 1 : -1) / new Pair((2 * k) + 1))];
     private static readonly Pair[] LogTerms = [.. Enumerable.Range(0, 12).Select(static k => new Pair(2) / new Pair((2 * k) + 1))];
     private static readonly Pair[] Atans = MakeAtans();
     private static readonly Pair[] Logs = MakeLogs();
-    private static readonly Pair PerLn10 = new Pair(1) / LogOf(10);
+    private static readonly Pair InverseLn10 = new Pair(1) / LogOf(10);
 
     /// <summary>e to the power of x.</summary>
-    public static double Exp(double x) => double.IsNaN(x) ? x : x > 710 ? double.PositiveInfinity : x < -746 ? 0 : Scaled(new Pair(x));
+    public static double Exp(double x) => double.IsNaN(x) ? x : x > 710 ? double.PositiveInfinity : x < -746 ? 0 : RoundedExp(new Pair(x));
 
     /// <summary>The natural logarithm.</summary>
     public static double Log(double x) => x > 0 && double.IsFinite(x) ? LogOf(x).Sum : x == 0 ? double.NegativeInfinity : x > 0 ? x : double.NaN;
 
     /// <summary>The logarithm to the base 10.</summary>
-    public static double Log10(double x) => x > 0 && double.IsFinite(x) ? (LogOf(x) * PerLn10).Sum : Log(x);
+    public static double Log10(double x) => x > 0 && double.IsFinite(x) ? (LogOf(x) * InverseLn10).Sum : Log(x);
 
     /// <summary>x to the power of y, with the same results as C for infinities and zeros.</summary>
     public static double Pow(double x, double y)
@@ -51,18 +51,18 @@ public static class ExactMath
         if (double.IsNaN(x) || double.IsNaN(y)) { return double.NaN; }
         if (y == 1) { return x; }
         if (y == 2) { return x * x; }
-        bool isWhole = y == Math.Floor(y);
-        bool isOdd = isWhole && Math.Abs(y) < 9007199254740992 && ((long)y & 1) != 0;
+        bool isInteger = y == Math.Floor(y);
+        bool isOdd = isInteger && Math.Abs(y) < 9007199254740992 && ((long)y & 1) != 0;
         double size = Math.Abs(x);
         double power;
         if (double.IsInfinity(y)) { power = size == 1 ? 1 : size > 1 == y > 0 ? double.PositiveInfinity : 0; }
         else if (size == 0 || double.IsInfinity(size)) { power = size == 0 == y > 0 ? 0 : double.PositiveInfinity; }
-        else if (x < 0 && !isWhole) { return double.NaN; }
+        else if (x < 0 && !isInteger) { return double.NaN; }
         else
         {
             Pair exponent = LogOf(size);
-            double rough = exponent.High * y;
-            power = rough == 0 ? 1 : rough > 710 ? double.PositiveInfinity : rough < -746 ? 0 : Scaled(exponent * new Pair(y));
+            double estimate = exponent.High * y;
+            power = estimate == 0 ? 1 : estimate > 710 ? double.PositiveInfinity : estimate < -746 ? 0 : RoundedExp(exponent * new Pair(y));
         }
 
         return isOdd && double.IsNegative(x) ? -power : power;
@@ -72,8 +72,8 @@ public static class ExactMath
     public static double Sin(double x)
     {
         if (Math.Abs(x) < 1e-8 || !double.IsFinite(x)) { return x - (double.IsFinite(x) ? 0 : x); }
-        int quadrant = Reduce(x, out Pair rest);
-        double sine = (quadrant & 1) == 0 ? SinOf(rest).Sum : CosOf(rest).Sum;
+        int quadrant = Reduce(x, out Pair remainder);
+        double sine = (quadrant & 1) == 0 ? SinOf(remainder).Sum : CosOf(remainder).Sum;
         return quadrant < 2 ? sine : -sine;
     }
 
@@ -81,8 +81,8 @@ public static class ExactMath
     public static double Cos(double x)
     {
         if (!double.IsFinite(x)) { return double.NaN; }
-        int quadrant = Reduce(x, out Pair rest);
-        double cosine = (quadrant & 1) == 0 ? CosOf(rest).Sum : SinOf(rest).Sum;
+        int quadrant = Reduce(x, out Pair remainder);
+        double cosine = (quadrant & 1) == 0 ? CosOf(remainder).Sum : SinOf(remainder).Sum;
         return quadrant is 0 or 3 ? cosine : -cosine;
     }
 
@@ -90,8 +90,10 @@ public static class ExactMath
     public static double Tan(double x)
     {
         if (Math.Abs(x) < 1e-8 || !double.IsFinite(x)) { return x - (double.IsFinite(x) ? 0 : x); }
-        int quadrant = Reduce(x, out Pair rest);
-        return (quadrant & 1) == 0 ? (SinOf(rest) / CosOf(rest)).Sum : -(CosOf(rest) / SinOf(rest)).Sum;
+        int quadrant = Reduce(x, out Pair remainder);
+        return (quadrant & 1) == 0
+            ? (SinOf(remainder) / CosOf(remainder)).Sum
+            : -(CosOf(remainder) / SinOf(remainder)).Sum;
     }
 
     /// <summary>The arcsine, from -pi/2 to pi/2.</summary>
@@ -139,14 +141,14 @@ public static class ExactMath
     {
         double size = Math.Abs(x);
         if (double.IsNaN(x) || size < 1e-8) { return x; }
-        return Math.CopySign(size > 711 ? double.PositiveInfinity : size > 40 ? Scaled(new Pair(size), -1) : ((ExpOf(size) - ExpOf(-size)) * new Pair(0.5)).Sum, x);
+        return Math.CopySign(size > 711 ? double.PositiveInfinity : size > 40 ? RoundedExp(new Pair(size), -1) : ((ExpOf(size) - ExpOf(-size)) * new Pair(0.5)).Sum, x);
     }
 
     /// <summary>The hyperbolic cosine.</summary>
     public static double Cosh(double x)
     {
         double size = Math.Abs(x);
-        return double.IsNaN(x) ? x : size > 711 ? double.PositiveInfinity : size > 40 ? Scaled(new Pair(size), -1) : ((ExpOf(size) + ExpOf(-size)) * new Pair(0.5)).Sum;
+        return double.IsNaN(x) ? x : size > 711 ? double.PositiveInfinity : size > 40 ? RoundedExp(new Pair(size), -1) : ((ExpOf(size) + ExpOf(-size)) * new Pair(0.5)).Sum;
     }
 
     /// <summary>The hyperbolic tangent.</summary>
@@ -162,13 +164,13 @@ public static class ExactMath
         (double dividend, double divisor) = (Math.Abs(x), Math.Abs(y));
         if (!double.IsFinite(x) || double.IsNaN(y) || divisor == 0) { return double.NaN; }
         if (dividend < divisor) { return x; }
-        (ulong rest, int exponent) = Split(dividend);
+        (ulong remainder, int exponent) = Split(dividend);
         (ulong mantissa, int divisorExponent) = Split(divisor);
-        rest %= mantissa;
+        remainder %= mantissa;
 
         // 53 + 11 bits fit in a ulong.
-        for (int left = exponent - divisorExponent; left > 0 && rest != 0; left -= 11) { rest = (rest << Math.Min(left, 11)) % mantissa; }
-        return Math.CopySign(Math.ScaleB((double)rest, divisorExponent), x);
+        for (int left = exponent - divisorExponent; left > 0 && remainder != 0; left -= 11) { remainder = (remainder << Math.Min(left, 11)) % mantissa; }
+        return Math.CopySign(Math.ScaleB((double)remainder, divisorExponent), x);
     }
 
     private static (ulong Mantissa, int Exponent) Split(double number)
@@ -186,9 +188,9 @@ public static class ExactMath
     private static Pair ExpOf(Pair x, out int power)
     {
         power = (int)Math.Round(x.High / Ln2.High);
-        Pair rest = x - (Ln2 * new Pair(power));
-        rest = new Pair(rest.High / 256, rest.Low / 256);
-        Pair result = rest * Sum(ExpTerms, rest, precise: 5);
+        Pair remainder = x - (Ln2 * new Pair(power));
+        remainder = new Pair(remainder.High / 256, remainder.Low / 256);
+        Pair result = remainder * Sum(ExpTerms, remainder, precise: 5);
         for (int i = 0; i < 8; i++) { result = result + result + (result * result); }
         return result + new Pair(1);
     }
@@ -199,7 +201,7 @@ public static class ExactMath
         return new Pair(Math.ScaleB(result.High, power), Math.ScaleB(result.Low, power));
     }
 
-    private static double Scaled(Pair exponent, int power = 0) => Math.ScaleB(ExpOf(exponent, out int own).Sum, own + power);
+    private static double RoundedExp(Pair exponent, int power = 0) => Math.ScaleB(ExpOf(exponent, out int binaryExponent).Sum, binaryExponent + power);
 
     // x = 2^k m, and log m = log c + 2 atanh((m - c) / (m + c)), where c is the multiple of 1/16 nearest to m.
     private static Pair LogOf(double x)
@@ -212,11 +214,11 @@ public static class ExactMath
             power++;
         }
 
-        int near = (int)Math.Round(mantissa * TableSteps);
-        double known = near / (double)TableSteps;
-        Pair quotient = new Pair(mantissa - known) / (new Pair(mantissa) + new Pair(known));
+        int tableIndex = (int)Math.Round(mantissa * TableSteps);
+        double tablePoint = tableIndex / (double)TableSteps;
+        Pair quotient = new Pair(mantissa - tablePoint) / (new Pair(mantissa) + new Pair(tablePoint));
         Pair result = quotient * Sum(LogTerms, quotient * quotient, precise: 6);
-        if (near != TableSteps) { result += Logs[near]; }
+        if (tableIndex != TableSteps) { result += Logs[tableIndex]; }
         return power == 0 ? result : result + (Ln2 * new Pair(power));
     }
 
@@ -224,11 +226,11 @@ public static class ExactMath
     private static Pair AtanOf(Pair tangent)
     {
         if (tangent.High > 1) { return HalfPi - AtanOf(new Pair(1) / tangent); }
-        int near = (int)Math.Round(tangent.High * TableSteps);
-        var known = new Pair(near / (double)TableSteps);
-        Pair quotient = (tangent - known) / (new Pair(1) + (tangent * known));
+        int tableIndex = (int)Math.Round(tangent.High * TableSteps);
+        var tablePoint = new Pair(tableIndex / (double)TableSteps);
+        Pair quotient = (tangent - tablePoint) / (new Pair(1) + (tangent * tablePoint));
         Pair result = quotient * Sum(AtanTerms, quotient * quotient, precise: 6);
-        return near == 0 ? result : Atans[near] + result;
+        return tableIndex == 0 ? result : Atans[tableIndex] + result;
     }
 
     private static Pair SinOf(Pair angle) => angle * Sum(SinTerms, angle * angle, precise: 6);
@@ -244,9 +246,9 @@ public static class ExactMath
     }
 
     // Reduces the angle by a multiple of pi/2 to [-pi/4, pi/4], and returns that multiple modulo 4.
-    private static int Reduce(double angle, out Pair rest)
+    private static int Reduce(double angle, out Pair remainder)
     {
-        rest = new Pair(angle);
+        remainder = new Pair(angle);
         if (Math.Abs(angle) <= 0.785) { return 0; }
         unchecked
         {
@@ -269,8 +271,8 @@ public static class ExactMath
             int quadrant = (int)(product[0] >> 62);
             var high = new UInt128((product[0] << 2) | (product[1] >> 62), (product[1] << 2) | (product[2] >> 62));
             var low = new UInt128((product[2] << 2) | (product[3] >> 62), product[3] << 2);
-            bool isBelow = high >> 127 != 0; // Nearer to the next right angle.
-            if (isBelow)
+            bool roundsUp = high >> 127 != 0; // Nearer to the next right angle.
+            if (roundsUp)
             {
                 quadrant++;
                 high = low == 0 ? 0 - high : ~high;
@@ -279,10 +281,10 @@ public static class ExactMath
 
             int zeros = (int)UInt128.LeadingZeroCount(high);
             if (zeros > 0) { high = (high << zeros) | (low >> (128 - zeros)); }
-            double one = Math.ScaleB((double)(ulong)(high >> 75), -53 - zeros);
-            double two = Math.ScaleB((double)((ulong)(high >> 22) & ((1UL << 53) - 1)), -106 - zeros);
-            rest = Pair.Ordered(one, two) * HalfPi;
-            if (isBelow != double.IsNegative(angle)) { rest = new Pair(-rest.High, -rest.Low); }
+            double upper = Math.ScaleB((double)(ulong)(high >> 75), -53 - zeros);
+            double lower = Math.ScaleB((double)((ulong)(high >> 22) & ((1UL << 53) - 1)), -106 - zeros);
+            remainder = Pair.FastTwoSum(upper, lower) * HalfPi;
+            if (roundsUp != double.IsNegative(angle)) { remainder = new Pair(-remainder.High, -remainder.Low); }
             return (double.IsNegative(angle) ? -quadrant : quadrant) & 3;
         }
     }
@@ -301,7 +303,7 @@ public static class ExactMath
     // ---- Constants, computed once
 
     // Builds series coefficients. Each is the previous one divided by a signed integer.
-    private static Pair[] Terms(int count, Func<int, (int Divisor, int Sign)> next)
+    private static Pair[] MakeCoefficients(int count, Func<int, (int Divisor, int Sign)> next)
     {
         var terms = new Pair[count];
         terms[0] = new Pair(1);
@@ -330,14 +332,14 @@ public static class ExactMath
         return logs;
     }
 
-    private static Pair LogOfRatio(int one, int other)
+    private static Pair LogOfRatio(int numerator, int denominator)
     {
-        Pair quotient = new Pair(one - other) / new Pair(one + other);
+        Pair quotient = new Pair(numerator - denominator) / new Pair(numerator + denominator);
         return quotient * Sum(LogTerms, quotient * quotient, LogTerms.Length);
     }
 
     // atan (sign -1) or atanh (sign 1) of 1/n, times 2^ConstantBits.
-    private static BigInteger InverseArc(int n, int sign)
+    private static BigInteger ArcOfReciprocal(int n, int sign)
     {
         BigInteger power = (BigInteger.One << (ConstantBits + 32)) / n;
         BigInteger sum = power;
@@ -363,7 +365,7 @@ public static class ExactMath
         int shift = (int)constant.GetBitLength() - 53;
         var high = (ulong)(constant >> shift);
         var low = (ulong)((constant >> (shift - 53)) & ((1UL << 53) - 1));
-        return Pair.Ordered(Math.ScaleB((double)high, shift - ConstantBits), Math.ScaleB((double)low, shift - 53 - ConstantBits));
+        return Pair.FastTwoSum(Math.ScaleB((double)high, shift - ConstantBits), Math.ScaleB((double)low, shift - 53 - ConstantBits));
     }
 
     /// <summary>
@@ -377,7 +379,7 @@ public static class ExactMath
         public double Sum => High + Low;
 
         /// <summary>The exact sum of two numbers. The first must not be smaller in magnitude.</summary>
-        public static Pair Ordered(double larger, double smaller)
+        public static Pair FastTwoSum(double larger, double smaller)
         {
             double sum = larger + smaller;
             return new(sum, smaller - (sum - larger));
@@ -385,10 +387,10 @@ public static class ExactMath
 
         public static Pair operator +(Pair a, Pair b)
         {
-            Pair high = Exact(a.High, b.High);
-            Pair low = Exact(a.Low, b.Low);
-            Pair sum = Ordered(high.High, high.Low + low.High);
-            return Ordered(sum.High, sum.Low + low.Low);
+            Pair high = TwoSum(a.High, b.High);
+            Pair low = TwoSum(a.Low, b.Low);
+            Pair sum = FastTwoSum(high.High, high.Low + low.High);
+            return FastTwoSum(sum.High, sum.Low + low.Low);
         }
 
         public static Pair operator -(Pair a, Pair b) => a + new Pair(-b.High, -b.Low);
@@ -396,23 +398,23 @@ public static class ExactMath
         public static Pair operator *(Pair a, Pair b)
         {
             double product = a.High * b.High;
-            (double a1, double a2) = Halves(a.High);
-            (double b1, double b2) = Halves(b.High);
+            (double a1, double a2) = SplitHalves(a.High);
+            (double b1, double b2) = SplitHalves(b.High);
             double error = ((a1 * b1) - product) + (a1 * b2) + (a2 * b1) + (a2 * b2);
-            return Ordered(product, error + ((a.High * b.Low) + (a.Low * b.High)));
+            return FastTwoSum(product, error + ((a.High * b.Low) + (a.Low * b.High)));
         }
 
         public static Pair operator /(Pair a, Pair b)
         {
             double first = a.High / b.High;
-            Pair rest = a - (b * new Pair(first));
-            double second = rest.High / b.High;
-            rest -= b * new Pair(second);
-            Pair quotient = Ordered(first, second);
-            return quotient + new Pair(rest.High / b.High);
+            Pair remainder = a - (b * new Pair(first));
+            double second = remainder.High / b.High;
+            remainder -= b * new Pair(second);
+            Pair quotient = FastTwoSum(first, second);
+            return quotient + new Pair(remainder.High / b.High);
         }
 
-        private static Pair Exact(double a, double b)
+        private static Pair TwoSum(double a, double b)
         {
             double sum = a + b;
             double part = sum - a;
@@ -420,7 +422,7 @@ public static class ExactMath
         }
 
         // Splits a double into two halves of 26 bits, whose products are exact.
-        private static (double, double) Halves(double number)
+        private static (double, double) SplitHalves(double number)
         {
             double shifted = number * 134217729;
             double high = shifted - (shifted - number);

@@ -26,7 +26,7 @@ public enum SplitStage : byte
 
 /// <summary>
 /// A step in splitting a keyspace until it has the number of shards that an operator requested
-/// (<see cref="Keyspace.WantedShards"/>). The leader of its first shard proposes the steps to the cluster's metadata.
+/// (<see cref="Keyspace.TargetShardCount"/>). The leader of its first shard proposes the steps to the cluster's metadata.
 /// The values are stored in the log.
 /// </summary>
 public enum GrowthStep : byte
@@ -56,7 +56,7 @@ public enum GrowthStep : byte
 /// The child's initial voters, on the nodes of the parent's voters. Empty once they all have their initial state,
 /// unless the cluster has standby members (learners in another region), which may apply the split much later.
 /// </param>
-public sealed record GroupSplit(ShardId Parent, KeyspaceGroup Child, ImmutableArray<ReplicaPlace> Voters)
+public sealed record GroupSplit(ShardId Parent, KeyspaceGroup Child, ImmutableArray<ReplicaLocation> Voters)
 {
     /// <summary>The progress of the split.</summary>
     public SplitStage Stage { get; init; }
@@ -81,7 +81,7 @@ public interface ISplitMachine
     /// Returns the lower bound of a slot's row keys. For the slot after the last, it is the upper bound of all slots.
     /// </summary>
     /// <remarks>The key is a prefix that all slots share, followed by the slot as two big-endian bytes.</remarks>
-    ReadOnlyMemory<byte> RowsOf(int slot);
+    ReadOnlyMemory<byte> SlotStartKey(int slot);
 
     /// <summary>
     /// Starts to collect the data that the machine needs for a split before <paramref name="slot"/>. The machine's
@@ -93,10 +93,10 @@ public interface ISplitMachine
     bool IsPreparing(int slot);
 
     /// <summary>True once the preparation is complete, so that a split at this slot is immediate.</summary>
-    bool CanSplit(int slot);
+    bool IsReadyToSplit(int slot);
 
     /// <summary>False if the state contains data that cannot be split.</summary>
-    bool MaySplit(IStoreReader store);
+    bool IsSplittable(IStoreReader store);
 
     /// <summary>
     /// Releases all slots from <paramref name="slot"/> on. Their rows stay in the store, but the machine never reads

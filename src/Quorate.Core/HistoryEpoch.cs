@@ -16,8 +16,8 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     public const int MinNumber = 1 << 26;
 
     private const long OriginSeconds = 1_500_000_000;
-    private const long Earliest = (OriginSeconds + MinNumber) * 1000;
-    private const long Latest = (OriginSeconds + int.MaxValue) * 1000;
+    private const long MinMilliseconds = (OriginSeconds + MinNumber) * 1000;
+    private const long MaxMilliseconds = (OriginSeconds + int.MaxValue) * 1000;
 
     /// <summary>
     /// The key of the epoch's row. Its value is two varuints: <see cref="Milliseconds"/> and <see cref="Clock"/>. While
@@ -48,10 +48,10 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     /// <summary>
     /// If a new epoch is required, returns the Unix time after which it must begin. Otherwise returns null.
     /// </summary>
-    public static long? ReadDue(IStoreReader store) => ReadRecord(store) is (0, long after) ? after : null;
+    public static long? ReadPending(IStoreReader store) => ReadRecord(store) is (0, long after) ? after : null;
 
     /// <summary>Records that a new epoch is required, and must begin after the given Unix time.</summary>
-    public static void WriteDue(IStoreWriter store, long after) => WriteRecord(store, 0, after);
+    public static void WritePending(IStoreWriter store, long after) => WriteRecord(store, 0, after);
 
     /// <summary>Returns the next identifier of a counter, which is at least <see cref="FirstId"/>.</summary>
     public long NextId(long last) => Math.Max(last + 1, FirstId);
@@ -60,16 +60,17 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     /// Returns a lower bound on the Unix time at a reading of the shard's clock, independent of wall clocks. It is 0
     /// for the first epoch. A tenth of the epoch's age is subtracted, because a monotonic clock may run fast.
     /// </summary>
-    public long ReachedAt(long clock) => IsFirst ? 0 : Milliseconds + (Math.Max(0, clock - Clock) / 10 * 9);
+    public long MinUnixTimeAt(long clock) => IsFirst ? 0 : Milliseconds + (Math.Max(0, clock - Clock) / 10 * 9);
 
     /// <summary>Returns the epoch that follows this one.</summary>
     /// <param name="now">The Unix time, which may be wrong.</param>
     /// <param name="clock">The shard's clock.</param>
     /// <param name="after">
-    /// A Unix time that the new epoch must follow, such as the <see cref="ReachedAt"/> of the shard that was backed up.
+    /// A Unix time that the new epoch must follow, such as the <see cref="MinUnixTimeAt"/> of the shard that was backed up.
     /// </param>
     public HistoryEpoch Next(long now, long clock = 0, long after = 0) =>
-        new(Math.Clamp(Math.Max(now, Math.Max(ReachedAt(clock), after) + 1000), Earliest, Latest)) { Clock = clock };
+        new(Math.Clamp(Math.Max(now, Math.Max(MinUnixTimeAt(clock), after) + 1000), MinMilliseconds,
+            MaxMilliseconds)) { Clock = clock };
 
     /// <summary>Writes the epoch's row.</summary>
     public void Write(IStoreWriter store) => WriteRecord(store, Milliseconds, Clock);

@@ -11,5 +11,5 @@ public interface IChunkIndexMachine : IStateMachine
     /// Writes the references to the chunks that a command adds. The encoding is private to this keyspace type, whose
     /// protocol server decodes it. Reads no state.
     /// </summary>
-    void WriteChunks(ReadOnlySpan<byte> command, ByteWriter chunks);
+    void WriteChunkReferences(ReadOnlySpan<byte> command, ByteWriter chunks);
 }

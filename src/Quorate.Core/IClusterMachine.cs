@@ -9,16 +9,16 @@ namespace Quorate.Core;
 public interface IClusterMachine
 {
     /// <summary>
-    /// True if the command requests a membership change. The leader passes it to <see cref="JudgeMembers"/> before
+    /// True if the command requests a membership change. The leader passes it to <see cref="ValidateMemberChange"/> before
     /// appending it.
     /// </summary>
     bool ChangesMembers(ReadOnlySpan<byte> command);
 
     /// <summary>
-    /// True if the command changes state on which <see cref="JudgeMembers"/> depends. The leader then serializes it
+    /// True if the command changes state on which <see cref="ValidateMemberChange"/> depends. The leader then serializes it
     /// with the membership changes.
     /// </summary>
-    bool BindsMembers(ReadOnlySpan<byte> command) => false;
+    bool AffectsMemberChanges(ReadOnlySpan<byte> command) => false;
 
     /// <summary>
     /// Validates a membership command on the leader. All earlier changes are applied, and no other is in progress. The
@@ -30,13 +30,13 @@ public interface IClusterMachine
     /// <param name="fresh">An unused id for a new member.</param>
     /// <param name="store">The leader's applied state.</param>
     /// <returns>Null if the machine changes no membership. The command is then applied like any other.</returns>
-    MemberVerdict? JudgeMembers(ReadOnlySpan<byte> command, ImmutableArray<MemberFact> members, NodeId fresh, IStoreReader store);
+    MemberVerdict? ValidateMemberChange(ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store);
 
     /// <summary>
     /// Returns the command and membership steps that remove a member which the operator has declared lost. The usual
     /// validation is skipped.
     /// </summary>
-    MemberVerdict Expel(NodeId member);
+    MemberVerdict ForceRemove(NodeId member);
 
     /// <summary>
     /// The current keyspaces, from which nodes create and delete shards. It is a new object whenever
@@ -47,10 +47,10 @@ public interface IClusterMachine
     /// <summary>
     /// True if the command concerns members or keyspaces. Only the shard that stores those records accepts it.
     /// </summary>
-    bool IsAboutCluster(ReadOnlySpan<byte> command);
+    bool IsClusterCommand(ReadOnlySpan<byte> command);
 
     /// <summary>Writes the rejection of such a command on a shard that does not store the records.</summary>
-    void RefuseElsewhere(ByteWriter reply);
+    void RejectClusterCommand(ByteWriter reply);
 
     /// <summary>
     /// The key range [Lower, Upper) that contains exactly the member and keyspace records. It is the same for every

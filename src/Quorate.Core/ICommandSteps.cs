@@ -10,7 +10,7 @@ public interface ICommandSteps
     /// <summary>
     /// The amount of work to do in one step. One unit is one row or one KiB, which takes about a microsecond.
     /// </summary>
-    int StepWork { get; }
+    int WorkPerStep { get; }
 
     /// <summary>
     /// Hands the remaining work of a command to the host, which is the replica that runs the machine. This must be the

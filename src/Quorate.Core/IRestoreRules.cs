@@ -37,7 +37,7 @@ public interface IRestoreRules
     /// <param name="point">The position from which the shard continues.</param>
     /// <param name="clock">The clock of this shard.</param>
     /// <param name="store">The store.</param>
-    bool Derive(in RestorePoint point, long clock, IStoreWriter store) => true;
+    bool BuildDerivedState(in RestorePoint point, long clock, IStoreWriter store) => true;
 
     /// <summary>Makes the records the machine's state. The replica then opens the machine again.</summary>
     /// <param name="point">The position from which the shard continues.</param>

@@ -13,7 +13,7 @@ public readonly record struct TransactionCounts(int Prepared, int Locks, long Re
     /// The shard's monotonic clock at the last periodic check of the age of unfinished transactions. The check runs
     /// twice a second while there are any.
     /// </summary>
-    public long ReviewedAt { get; init; }
+    public long AgesCheckedAt { get; init; }
 
     /// <summary>The parts that were older than 2 s at the last check. Recovery asks for their outcome.</summary>
     public int Stale { get; init; }
@@ -54,16 +54,16 @@ public readonly record struct TransactionCounts(int Prepared, int Locks, long Re
 /// </param>
 /// <param name="Driver">The id of the driver, which runs the transaction on the member that received it.</param>
 /// <param name="Sequence">The driver's sequence number for this attempt at the transaction.</param>
-public readonly record struct ShardFact(LogIndex Applied, byte Step = 0, ulong Driver = 0, ulong Sequence = 0);
+public readonly record struct ShardDependency(LogIndex Applied, byte Step = 0, ulong Driver = 0, ulong Sequence = 0);
 
 /// <summary>Access to the standby region's replicas of the other shards.</summary>
-public interface IOtherShards
+public interface IStandbyShards
 {
     /// <summary>
     /// True if the condition holds on the shard's standby replica, or if the caller need not wait for it, for example
     /// because the shard was deleted.
     /// </summary>
-    bool Shows(ShardId shard, ShardFact fact);
+    bool IsSatisfied(ShardId shard, ShardDependency fact);
 }
 
 /// <summary>
@@ -80,7 +80,7 @@ public interface IShardTransactions
     long WritesPausedUntil { get; }
 
     /// <summary>Records that an entry has applied a non-transactional write during such a pause.</summary>
-    void NoteWrite(LogIndex entry, IStoreWriter store);
+    void RecordWriteDuringPause(LogIndex entry, IStoreWriter store);
 
     /// <summary>
     /// The admission control class of a transaction command; null for any other command. Reads no state.
@@ -99,10 +99,10 @@ public interface IShardTransactions
     /// <param name="command">Any committed command that is about to be applied.</param>
     /// <param name="store">The shard's state before the command's entry.</param>
     /// <param name="others">The other shards.</param>
-    bool IsInTurn(ReadOnlySpan<byte> command, IStoreReader store, IOtherShards others);
+    bool AreDependenciesMet(ReadOnlySpan<byte> command, IStoreReader store, IStandbyShards others);
 
     /// <summary>True if a snapshot of this shard contains the step that another shard waits for. Thread-safe.</summary>
-    bool HasStep(ShardFact fact, IReadView view);
+    bool HasStep(ShardDependency fact, IReadView view);
 
     /// <summary>
     /// Rejects new parts for 2 s, so that all locks are released. It does nothing if a part is already older than 2 s,

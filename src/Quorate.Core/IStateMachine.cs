@@ -7,7 +7,7 @@ public readonly ref struct CommittedCommand
 {
     /// <summary>Creates the command.</summary>
     public CommittedCommand(
-        LogIndex index, HybridTime stampedAt, ReadOnlySpan<byte> payload, long clock = 0, ImmutableArray<ReplicaPlace> voters = default)
+        LogIndex index, HybridTime stampedAt, ReadOnlySpan<byte> payload, long clock = 0, ImmutableArray<ReplicaLocation> voters = default)
     {
         Index = index;
         StampedAt = stampedAt;
@@ -70,7 +70,7 @@ public readonly ref struct CommittedCommand
     /// The shard's voters as of the entry, sorted by id. In joint consensus, the incoming voters. They are the same on
     /// every replica.
     /// </summary>
-    public ImmutableArray<ReplicaPlace> Voters { get; }
+    public ImmutableArray<ReplicaLocation> Voters { get; }
 }
 
 /// <summary>
@@ -90,7 +90,7 @@ public interface IStateMachine
     /// whole keyspace. The machine rejects commands for other slots when it applies them. If its stored state records
     /// fewer slots after a split, that record takes precedence.
     /// </summary>
-    void Hold(SlotRange slots)
+    void SetInitialSlots(SlotRange slots)
     {
     }
 
@@ -127,7 +127,7 @@ public interface IStateMachine
     /// <summary>
     /// True if the leader should put the command into an entry of its own, because it may run in steps.
     /// </summary>
-    bool StandsAlone(ReadOnlySpan<byte> command) => false;
+    bool NeedsOwnEntry(ReadOnlySpan<byte> command) => false;
 
     /// <summary>
     /// Prefetches the keys that <see cref="Apply"/> will read for a command that is not yet committed. The disk reads
@@ -141,7 +141,7 @@ public interface IStateMachine
     /// Releases memory that the machine does not need, especially memory shared with other machines. The host calls it
     /// when the replica becomes idle or closes.
     /// </summary>
-    void Rest()
+    void TrimMemory()
     {
     }
 
@@ -163,14 +163,14 @@ public interface IStateMachine
     /// <summary>See <see cref="IClusterMachine.ChangesMembers"/>. False for any other machine.</summary>
     bool ChangesMembers(ReadOnlySpan<byte> command) => this is IClusterMachine cluster && cluster.ChangesMembers(command);
 
-    /// <summary>See <see cref="IClusterMachine.JudgeMembers"/>. Null for any other machine.</summary>
-    MemberVerdict? JudgeMembers(ReadOnlySpan<byte> command, ImmutableArray<MemberFact> members, NodeId fresh, IStoreReader store) =>
-        (this as IClusterMachine)?.JudgeMembers(command, members, fresh, store);
+    /// <summary>See <see cref="IClusterMachine.ValidateMemberChange"/>. Null for any other machine.</summary>
+    MemberVerdict? ValidateMemberChange(ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store) =>
+        (this as IClusterMachine)?.ValidateMemberChange(command, members, fresh, store);
 
     /// <summary>
     /// The time of the machine's next timer on the shard's clock, or null. It may be too early, but never too late.
     /// Every replica tracks it, because any may become leader. Only <see cref="Open"/>, <see cref="Apply"/>,
-    /// <see cref="NoteTime"/> and <see cref="ApplyTimer(LogIndex, long, int, IStoreWriter)"/> change it.
+    /// <see cref="OnEntryTime"/> and <see cref="ApplyTimer(LogIndex, long, int, IStoreWriter)"/> change it.
     /// </summary>
     long? NextDeadline => null;
 
@@ -188,7 +188,7 @@ public interface IStateMachine
     /// <param name="stamp">As <see cref="CommittedCommand.StampedAt"/>.</param>
     /// <param name="level">As <see cref="CommittedCommand.Level"/>.</param>
     /// <param name="store">The shard's state.</param>
-    void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store)
+    void OnEntryTime(long clock, HybridTime stamp, int level, IStoreWriter store)
     {
     }
 
@@ -196,23 +196,23 @@ public interface IStateMachine
     /// Reports the last applied index whenever the host publishes the state, including after a snapshot. Replicas
     /// publish at different entries, so replicated state must not depend on this call.
     /// </summary>
-    void NoteApplied(LogIndex index, IStoreReader store)
+    void OnPublished(LogIndex index, IStoreReader store)
     {
     }
 
     /// <summary>
-    /// True if a leader must propose a <see cref="ReachNotice"/> when it is elected, and whenever a member becomes
+    /// True if a leader must propose a <see cref="EncodeReachability"/> when it is elected, and whenever a member becomes
     /// unreachable.
     /// </summary>
-    bool WatchesMembers => false;
+    bool TracksReachability => false;
 
     /// <summary>
     /// Returns a command that tells the machine which members are reachable. All others may have failed. Reads no
     /// state.
     /// </summary>
-    ReadOnlyMemory<byte> ReachNotice(IEnumerable<NodeId> reachable) => default;
+    ReadOnlyMemory<byte> EncodeReachability(IEnumerable<NodeId> reachable) => default;
 
-    /// <summary>True if leaders must record outages in the log, for <see cref="NoteOutage"/>.</summary>
+    /// <summary>True if leaders must record outages in the log, for <see cref="OnOutage"/>.</summary>
     bool CountsOutages => false;
 
     /// <summary>
@@ -223,7 +223,7 @@ public interface IStateMachine
     /// <param name="now">The Unix time in milliseconds.</param>
     /// <param name="maxMilliseconds">An upper bound on the length of the outage.</param>
     /// <param name="store">The shard's state.</param>
-    void NoteOutage(long clock, long now, long maxMilliseconds, IStoreWriter store)
+    void OnOutage(long clock, long now, long maxMilliseconds, IStoreWriter store)
     {
     }
 
@@ -250,7 +250,7 @@ public interface IStateMachine
     /// The version of the cluster's users and permissions that this machine has applied. While the cluster-wide lock
     /// against anonymous clients is set, the host serves a keyspace only if this version includes that lock.
     /// </summary>
-    AccessMark Access => AccessMark.None;
+    AccessVersion Access => AccessVersion.None;
 
     /// <summary>True for a command that updates the copy of the cluster's users or its lock. Reads no state.</summary>
     bool ChangesAccess(ReadOnlySpan<byte> command) => false;
@@ -259,7 +259,7 @@ public interface IStateMachine
     /// Writes the changes that the machine buffered across several commands. The host calls it before it publishes
     /// their effects.
     /// </summary>
-    void Finish(IStoreWriter store);
+    void FlushBufferedWrites(IStoreWriter store);
 
     /// <summary>
     /// The number of leading bytes of a key that go into the SST files' filters, as with RocksDB's prefix extractor.
@@ -280,7 +280,7 @@ public interface IStateMachine
     /// number or none, and higher numbers sort first. <see cref="IStoreReader.TryGetFirst"/> can thus skip tables that
     /// are older than its best match.
     /// </summary>
-    ulong WrittenAt(ReadOnlySpan<byte> key) => 0;
+    ulong WriteSequenceOf(ReadOnlySpan<byte> key) => 0;
 
     /// <summary>
     /// True if the key's value is large, and rarely changed or read. The engine then writes it once to a value file (a
@@ -288,7 +288,7 @@ public interface IStateMachine
     /// and never change. Older releases cannot open a store that has value files, so only machine types that those
     /// releases do not have may use this.
     /// </summary>
-    bool IsBulk(ReadOnlySpan<byte> key) => false;
+    bool UsesValueFile(ReadOnlySpan<byte> key) => false;
 
     /// <summary>
     /// Allows the engine to keep a large value in a value file, and returns how many of its first bytes must stay in
@@ -308,7 +308,7 @@ public interface IStateMachine
     /// A counter that increases by about one for each record that becomes garbage for compaction filters. It never
     /// decreases. The host uses it to decide when a compaction is worthwhile.
     /// </summary>
-    long Forgotten => 0;
+    long GarbageCount => 0;
 
     /// <summary>The machine's operation counters.</summary>
     OperationCounts Operations => default;
@@ -324,7 +324,7 @@ public interface IStateMachine
 
     /// <summary>
     /// Reports that a consistency check found no majority with the same state, so the correct state is unknown. Every
-    /// replica calls it at the same log position, before <see cref="Finish"/>.
+    /// replica calls it at the same log position, before <see cref="FlushBufferedWrites"/>.
     /// </summary>
     void MarkDiverged(IStoreWriter store)
     {
@@ -344,13 +344,13 @@ public interface IStateMachine
     /// it depends on an entry that another shard has not applied yet. That entry must have been committed before the
     /// command was proposed.
     /// </summary>
-    bool IsInTurn(ReadOnlySpan<byte> command, IOtherShards others) => true;
+    bool AreDependenciesMet(ReadOnlySpan<byte> command, IStandbyShards others) => true;
 
     /// <summary>
     /// The machine's own consistency checks, which are used while the cluster's feature level is below
     /// <see cref="FeatureLevel.HostChecks"/>, or null if there are none.
     /// </summary>
-    IOldChecks? OldChecks => null;
+    ILegacyChecks? LegacyChecks => null;
 }
 
 /// <summary>

@@ -5,7 +5,7 @@ namespace Quorate.Core;
 /// <summary>A replica of a shard and its node.</summary>
 /// <param name="Replica">Its id in the group.</param>
 /// <param name="Node">The node that holds it.</param>
-public readonly record struct ReplicaPlace(ReplicaId Replica, NodeId Node);
+public readonly record struct ReplicaLocation(ReplicaId Replica, NodeId Node);
 
 /// <summary>The restore that is filling a keyspace, or has filled it.</summary>
 /// <param name="Id">Chosen by the client for one attempt; never 0.</param>
@@ -35,7 +35,7 @@ public sealed record KeyspaceRestore(ulong Id, ulong Source)
 /// <see cref="VotersOf"/> for the rest.
 /// </param>
 /// <param name="QuotaBytes">Its maximum size on each node, or 0 if it has no quota of its own.</param>
-public sealed record Keyspace(string Name, ShardId Shard, int Machine, ImmutableArray<ReplicaPlace> Voters, long QuotaBytes)
+public sealed record Keyspace(string Name, ShardId Shard, int Machine, ImmutableArray<ReplicaLocation> Voters, long QuotaBytes)
 {
     /// <summary>
     /// Its shards and their ranges of hash slots, in slot order, if it is sharded. Default: empty, so one shard has all
@@ -88,7 +88,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     public SplitPolicy AutoSplit { get; init; }
 
     /// <summary>The number of shards to which it is growing at an operator's request; 0 if it is not.</summary>
-    public int WantedShards { get; init; }
+    public int TargetShardCount { get; init; }
 
     /// <summary>The last reported <see cref="ISplitMachine.ConvertedPercent"/>, while it is growing.</summary>
     public int ConvertedPercent { get; init; }
@@ -97,14 +97,14 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// The number of members that forced recoveries had declared lost before the keyspace was converted to shards; 0 if
     /// it was not converted. A higher count in the cluster indicates a recovery after the conversion.
     /// </summary>
-    public int GivenUpBeforeSharding { get; init; }
+    public int LostBeforeSharding { get; init; }
 
     /// <summary>True if it began with one shard, and has been split since.</summary>
     public bool IsConverted =>
         IsSharded && Groups.Length == Splits.Count(static split => split.Stage != SplitStage.Begun) + 1;
 
     /// <summary>The split in progress, or null.</summary>
-    public GroupSplit? Splitting => Splits is [.., { Stage: not SplitStage.Done } last] ? last : null;
+    public GroupSplit? ActiveSplit => Splits is [.., { Stage: not SplitStage.Done } last] ? last : null;
 
     /// <summary>Its shards that own slots, in slot order.</summary>
     public IEnumerable<ShardId> Shards => IsSharded ? Groups.Select(static group => group.Shard) : [Shard];
@@ -114,10 +114,10 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
         Volumes.IsEmpty ? KeyShards : KeyShards.Concat(Volumes.Select(static volume => volume.Shard));
 
     /// <summary>True if <see cref="Shard"/> is its only shard.</summary>
-    public bool HasOneShard => DataRole.IsWhole && Volumes.IsEmpty;
+    public bool HasOneShard => DataRole.IsOnlyDataShard && Volumes.IsEmpty;
 
     /// <summary>The shards to which its replication factor applies.</summary>
-    public IEnumerable<ShardId> PlacedShards => ShardsWhere(static role => role.Replicas == ReplicaRule.Keyspace);
+    public IEnumerable<ShardId> PlacedShards => ShardsWhere(static role => role.Replicas == ReplicaCountRule.Keyspace);
 
     /// <summary>The shards that each have all of its data; empty if there are no such shards.</summary>
     public IEnumerable<ShardId> RedundantShards => ShardsWhere(static role => role.IsRedundant);
@@ -125,19 +125,19 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// <summary>The role of the shards that store the clients' data.</summary>
     public ShardRole DataRole => HasSites ? ShardRole.Site : IsSharded ? ShardRole.Slots : ShardRole.Whole;
 
-    private ShardRole FirstRole => HasSites ? ShardRole.Metadata
-        : IsSharded ? ShardRole.Slots with { Replicas = ReplicaRule.AllMembers } : ShardRole.Whole;
+    private ShardRole FirstShardRole => HasSites ? ShardRole.Metadata
+        : IsSharded ? ShardRole.Slots with { Replicas = ReplicaCountRule.AllMembers } : ShardRole.Whole;
 
     private IEnumerable<ShardId> KeyShards =>
         HasSites ? Shards.Concat(Sites.Select(static site => site.Shard))
-        : Splits is [.., { Stage: SplitStage.Begun } begun] ? Shards.Append(begun.Child.Shard) : Shards;
+        : Splits is [.., { Stage: SplitStage.Begun } pending] ? Shards.Append(pending.Child.Shard) : Shards;
 
     /// <summary>The role of one of its shards.</summary>
     public ShardRole RoleOf(ShardId shard) =>
-        shard == Shard ? FirstRole
+        shard == Shard ? FirstShardRole
         : VolumeOf(shard)?.Role ?? SiteOf(shard)?.Role
-            ?? (Splits is [.., { Stage: SplitStage.Begun } begun] && begun.Child.Shard == shard
-                ? ShardRole.Slots with { IsPlanned = true, TakesDump = false }
+            ?? (Splits is [.., { Stage: SplitStage.Begun } pending] && pending.Child.Shard == shard
+                ? ShardRole.Slots with { IsPendingSplit = true, IsRestoredFromDump = false }
                 : DataRole);
 
     /// <summary>The shards whose role meets a condition, in the order of <see cref="AllShards"/>.</summary>
@@ -148,8 +148,8 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// True if every write that W sites acknowledged survives the loss of the given sites. Fewer than W sites may be
     /// lost or still catching up.
     /// </summary>
-    public bool CanSpare(Func<ShardId, bool> isLost) =>
-        RedundantShards.Count(shard => RoleOf(shard).IsFilling || isLost(shard)) < Quorums.Write;
+    public bool ToleratesLossOf(Func<ShardId, bool> isLost) =>
+        RedundantShards.Count(shard => RoleOf(shard).IsCatchingUp || isLost(shard)) < Quorums.Write;
 
     /// <summary>Returns the site with this shard id, or null if the keyspace has none.</summary>
     public KeyspaceSite? SiteOf(ShardId shard)
@@ -179,37 +179,37 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     public int MachineOf(ShardId shard) => VolumeOf(shard)?.Machine ?? Machine;
 
     /// <summary>Returns the split that creates or created a shard, or null for the keyspace's initial shards.</summary>
-    public GroupSplit? SplitInto(ShardId shard) => Splits.FirstOrDefault(split => split.Child.Shard == shard);
+    public GroupSplit? SplitThatCreated(ShardId shard) => Splits.FirstOrDefault(split => split.Child.Shard == shard);
 
     /// <summary>Returns a shard's initial voters, which are the same on every node that creates it.</summary>
-    public ImmutableArray<ReplicaPlace> VotersOf(ShardId shard) =>
-        VolumeOf(shard)?.Voters ?? SiteOf(shard)?.Voters ?? SplitInto(shard) switch
+    public ImmutableArray<ReplicaLocation> VotersOf(ShardId shard) =>
+        VolumeOf(shard)?.Voters ?? SiteOf(shard)?.Voters ?? SplitThatCreated(shard) switch
         {
             null => Voters,
             { Stage: < SplitStage.Held } split => split.Voters,
-            _ => ImmutableArray<ReplicaPlace>.Empty,
+            _ => ImmutableArray<ReplicaLocation>.Empty,
         };
 
     /// <summary>Returns the slots that a shard owned when it was created, at the start of its log.</summary>
-    public SlotRange FirstSlotsOf(ShardId shard)
+    public SlotRange InitialSlotsOf(ShardId shard)
     {
         if (shard == Shard && (!IsSharded || IsConverted)) { return default; }
-        SlotRange slots = SplitInto(shard)?.Child.Slots ?? SlotsOf(shard);
+        SlotRange slots = SplitThatCreated(shard)?.Child.Slots ?? SlotsOf(shard);
         return Splits.FirstOrDefault(split => split.Parent == shard) is { } first ? slots with { Last = first.Child.Slots.Last } : slots;
     }
 
     /// <summary>Returns the keyspace with its pending split applied, or this object if no split is pending.</summary>
     public Keyspace AfterSplit()
     {
-        if (Splits is not [.. var before, { Stage: SplitStage.Begun } begun]) { return this; }
+        if (Splits is not [.. var before, { Stage: SplitStage.Begun } pending]) { return this; }
         ImmutableArray<KeyspaceGroup> groups = IsSharded ? Groups : [new(Shard, SlotRange.Part(0, 1))];
-        KeyspaceGroup parent = groups.First(group => group.Shard == begun.Parent);
-        KeyspaceGroup kept = parent with { Slots = parent.Slots with { Last = begun.Child.Slots.First - 1 } };
-        int place = groups.IndexOf(parent);
+        KeyspaceGroup parent = groups.First(group => group.Shard == pending.Parent);
+        KeyspaceGroup kept = parent with { Slots = parent.Slots with { Last = pending.Child.Slots.First - 1 } };
+        int parentIndex = groups.IndexOf(parent);
         return this with
         {
-            Groups = groups.SetItem(place, kept).Insert(place + 1, begun.Child),
-            Splits = before.Add(begun with { Stage = SplitStage.Made }),
+            Groups = groups.SetItem(parentIndex, kept).Insert(parentIndex + 1, pending.Child),
+            Splits = before.Add(pending with { Stage = SplitStage.Made }),
         };
     }
 
@@ -245,7 +245,7 @@ public sealed class KeyspaceList
 
     private readonly ImmutableSortedDictionary<string, Keyspace> _byName;
     private readonly ImmutableSortedDictionary<ShardId, Keyspace> _byShard;
-    private readonly ShardChanges _changes;
+    private readonly ShardChangeLog _changes;
 
     /// <summary>Creates a list.</summary>
     /// <param name="next">The next unused shard id.</param>
@@ -257,11 +257,11 @@ public sealed class KeyspaceList
         Next = next;
         Keyspace[] all = [.. keyspaces];
         _byName = all.ToImmutableSortedDictionary(keyspace => keyspace.Name, keyspace => keyspace, StringComparer.Ordinal);
-        _byShard = all.SelectMany(static keyspace => keyspace.AllShards, static (keyspace, shard) => (Shard: shard, Keyspace: keyspace)).ToImmutableSortedDictionary(static line => line.Shard, static line => line.Keyspace);
-        _changes = ShardChanges.Begin();
+        _byShard = all.SelectMany(static keyspace => keyspace.AllShards, static (keyspace, shard) => (Shard: shard, Keyspace: keyspace)).ToImmutableSortedDictionary(static pair => pair.Shard, static pair => pair.Keyspace);
+        _changes = ShardChangeLog.Begin();
     }
 
-    private KeyspaceList(ShardId next, ImmutableSortedDictionary<string, Keyspace> byName, ImmutableSortedDictionary<ShardId, Keyspace> byShard, ShardChanges changes) =>
+    private KeyspaceList(ShardId next, ImmutableSortedDictionary<string, Keyspace> byName, ImmutableSortedDictionary<ShardId, Keyspace> byShard, ShardChangeLog changes) =>
         (Next, _byName, _byShard, _changes) = (next, byName, byShard, changes);
 
     /// <summary>The next unused shard id.</summary>
@@ -271,7 +271,8 @@ public sealed class KeyspaceList
     /// The names of the keyspaces that publish their changes as a Kafka topic (change data capture). They may include
     /// <c>default</c>.
     /// </summary>
-    public ImmutableSortedSet<string> Told { get; init; } = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
+    public ImmutableSortedSet<string> CdcKeyspaces { get; init; } =
+        ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>
     /// The version of the cluster-wide lock, which closes all keyspaces to anonymous clients. It is 0 until the
@@ -338,12 +339,12 @@ public sealed class KeyspaceList
         IEnumerable<KeyValuePair<ShardId, Keyspace>> shards = keyspace.AllShards.Select(shard => KeyValuePair.Create(shard, keyspace));
 
         // The child of a rejected split, or a removed site.
-        ShardId[] gone = [.. FindAny(keyspace.Name)?.AllShards.Except(keyspace.AllShards) ?? []];
+        ShardId[] removed = [.. FindAny(keyspace.Name)?.AllShards.Except(keyspace.AllShards) ?? []];
         return new(
-            next, _byName.SetItem(keyspace.Name, keyspace), _byShard.RemoveRange(gone).SetItems(shards),
-            _changes.With(keyspace.AllShards.Concat(gone)))
+            next, _byName.SetItem(keyspace.Name, keyspace), _byShard.RemoveRange(removed).SetItems(shards),
+            _changes.With(keyspace.AllShards.Concat(removed)))
         {
-            Told = Told,
+            CdcKeyspaces = CdcKeyspaces,
             Limits = Limits,
             LockId = LockId,
         };
@@ -357,25 +358,25 @@ public sealed class KeyspaceList
             Next, _byName.Remove(keyspace.Name), _byShard.RemoveRange(keyspace.AllShards),
             _changes.With(keyspace.AllShards))
         {
-            Told = Told.Remove(keyspace.Name),
+            CdcKeyspaces = CdcKeyspaces.Remove(keyspace.Name),
             Limits = Limits.Remove(keyspace.Name),
             LockId = LockId,
         };
     }
 
-    /// <summary>Returns a copy with <see cref="Told"/> replaced.</summary>
-    public KeyspaceList WithTold(ImmutableSortedSet<string> told) =>
-        new(Next, _byName, _byShard, _changes) { Told = told, LockId = LockId, Limits = Limits };
+    /// <summary>Returns a copy with <see cref="CdcKeyspaces"/> replaced.</summary>
+    public KeyspaceList WithCdcKeyspaces(ImmutableSortedSet<string> names) =>
+        new(Next, _byName, _byShard, _changes) { CdcKeyspaces = names, LockId = LockId, Limits = Limits };
 
     /// <summary>
     /// Returns a copy with <see cref="Limits"/> replaced. <see cref="ChangedSince"/> does not report this change.
     /// </summary>
     public KeyspaceList WithLimits(ImmutableSortedDictionary<string, KeyspaceLimits> limits) =>
-        new(Next, _byName, _byShard, _changes) { Told = Told, LockId = LockId, Limits = limits };
+        new(Next, _byName, _byShard, _changes) { CdcKeyspaces = CdcKeyspaces, LockId = LockId, Limits = limits };
 
     /// <summary>Returns a copy with <see cref="LockId"/> replaced.</summary>
     public KeyspaceList WithLock(ulong lockId) =>
-        new(Next, _byName, _byShard, _changes) { Told = Told, LockId = lockId, Limits = Limits };
+        new(Next, _byName, _byShard, _changes) { CdcKeyspaces = CdcKeyspaces, LockId = lockId, Limits = Limits };
 
     /// <summary>
     /// Returns the shards that have changed since an earlier version from which this list was derived, so that the

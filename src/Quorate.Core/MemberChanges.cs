@@ -5,10 +5,10 @@ namespace Quorate.Core;
 /// <summary>The status of one member as the leader sees it when it validates a membership change.</summary>
 /// <param name="Node">The member.</param>
 /// <param name="IsLearner">True if it receives the log but does not vote.</param>
-/// <param name="IsHeard">True if it is the leader, or has responded within an election timeout.</param>
+/// <param name="IsReachable">True if it is the leader, or has responded within an election timeout.</param>
 /// <param name="IsInSync">True if it is reachable and has at least 90 % of the leader's log, as in etcd.</param>
 /// <param name="IsLeader">True if it is the leader that validates the change.</param>
-public readonly record struct MemberFact(NodeId Node, bool IsLearner, bool IsHeard, bool IsInSync, bool IsLeader);
+public readonly record struct MemberHealth(NodeId Node, bool IsLearner, bool IsReachable, bool IsInSync, bool IsLeader);
 
 /// <summary>The type of a membership step.</summary>
 public enum MemberStepKind

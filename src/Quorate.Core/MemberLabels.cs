@@ -14,8 +14,8 @@ public readonly record struct MemberLabels
     /// <summary>The maximum length of a label.</summary>
     public const int MaxLength = 63;
 
-    /// <summary>The rule of <see cref="IsLabel"/>, for error messages.</summary>
-    public const string Form =
+    /// <summary>The rule of <see cref="IsValidLabel"/>, for error messages.</summary>
+    public const string SyntaxRule =
         "a label has 1 to 63 characters (a-z, 0-9, '.', '-' and '_') and starts with a letter or digit";
 
     // The labels are stored as one string, so that this struct, and records that contain it, compare by value.
@@ -35,10 +35,10 @@ public readonly record struct MemberLabels
     public ImmutableArray<string> All => _joined is null ? [] : [.. _joined.Split(',')];
 
     /// <summary>True if there are at most <see cref="MaxCount"/> labels, and each is well-formed.</summary>
-    public bool IsValid => All is { Length: <= MaxCount } all && all.All(static label => IsLabel(label));
+    public bool IsValid => All is { Length: <= MaxCount } all && all.All(static label => IsValidLabel(label));
 
-    /// <summary>True if the text has the <see cref="Form"/> of a label.</summary>
-    public static bool IsLabel(string text) =>
+    /// <summary>True if the text has the <see cref="SyntaxRule"/> of a label.</summary>
+    public static bool IsValidLabel(string text) =>
         text is { Length: > 0 and <= MaxLength } and not ['.' or '-' or '_', ..]
         && text.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '.' or '-' or '_');
 

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Quorate.Core;
 
 /// <summary>A replica's actual or desired role in its Raft group.</summary>
-public enum ReplicaPart : byte
+public enum ReplicaRole : byte
 {
     /// <summary>The replica is to be removed.</summary>
     None = 0,
@@ -20,29 +20,29 @@ public enum ReplicaPart : byte
 /// The replica's id. It is never reused, so a replica that returns to a node has a new one.
 /// </param>
 /// <param name="Node">The node that hosts it.</param>
-/// <param name="Part">Its actual or desired role.</param>
-public readonly record struct Placement(ReplicaId Replica, NodeId Node, ReplicaPart Part)
+/// <param name="Role">Its actual or desired role.</param>
+public readonly record struct Placement(ReplicaId Replica, NodeId Node, ReplicaRole Role)
 {
-    private const int Bytes = 17;
+    private const int EncodedBytes = 17;
 
     /// <summary>Encodes a list: n varuint, n x (replica u64, node u64, part u8).</summary>
     public static void WriteAll(ByteWriter writer, ImmutableArray<Placement> placements)
     {
         ArgumentNullException.ThrowIfNull(writer);
         writer.VarUInt((ulong)placements.Length);
-        foreach ((ReplicaId replica, NodeId node, ReplicaPart part) in placements)
+        foreach ((ReplicaId replica, NodeId node, ReplicaRole role) in placements)
         {
             writer.U64(replica.Value);
             writer.U64(node.Value);
-            writer.U8((byte)part);
+            writer.U8((byte)role);
         }
     }
 
     /// <summary>Decodes the output of <see cref="WriteAll"/>.</summary>
     public static ImmutableArray<Placement> ReadAll(ref ByteReader reader)
     {
-        ImmutableArray<Placement>.Builder placements = ImmutableArray.CreateBuilder<Placement>(reader.Count(reader.Remaining / Bytes));
-        while (placements.Count < placements.Capacity) { placements.Add(new(new(reader.U64()), new(reader.U64()), (ReplicaPart)reader.U8())); }
+        ImmutableArray<Placement>.Builder placements = ImmutableArray.CreateBuilder<Placement>(reader.Count(reader.Remaining / EncodedBytes));
+        while (placements.Count < placements.Capacity) { placements.Add(new(new(reader.U64()), new(reader.U64()), (ReplicaRole)reader.U8())); }
         return placements.MoveToImmutable();
     }
 }
@@ -112,40 +112,41 @@ public sealed record MemberTraits(NodeId Node, string Zone, long Weight)
     public MemberMode Mode { get; init; }
 
     /// <summary>The end of its maintenance, in milliseconds on the clock of the cluster's Raft group.</summary>
-    public long Until { get; init; }
+    public long MaintenanceEnd { get; init; }
 
     /// <summary>True if the first level of its zone is this region. Every member is in the empty region.</summary>
-    public bool IsIn(string region) => string.IsNullOrEmpty(region) || Zone.Split('/')[0] == region;
+    public bool IsInRegion(string region) => string.IsNullOrEmpty(region) || Zone.Split('/')[0] == region;
 
-    /// <summary>Returns the effective mode at a time on the same clock as <see cref="Until"/>.</summary>
-    public MemberMode ModeAt(long clock) => Mode == MemberMode.Maintenance && clock >= Until ? MemberMode.Full : Mode;
+    /// <summary>Returns the effective mode at a time on the same clock as <see cref="MaintenanceEnd"/>.</summary>
+    public MemberMode ModeAt(
+        long clock) => Mode == MemberMode.Maintenance && clock >= MaintenanceEnd ? MemberMode.Full : Mode;
 }
 
 /// <summary>The placement map's entry for one shard.</summary>
 /// <param name="Shard">The shard.</param>
-/// <param name="Wanted">
+/// <param name="Desired">
 /// The desired replicas, at most one per node, sorted by id. It also lists replicas that are to be removed, until their
 /// group has removed them.
 /// </param>
-/// <param name="WantedAt">The index in the map's log at which <paramref name="Wanted"/> last changed.</param>
+/// <param name="DesiredAt">The index in the map's log at which <paramref name="Desired"/> last changed.</param>
 /// <param name="Members">
 /// The actual Raft membership, sorted by id, as its leader last reported it. Empty before the first report.
 /// </param>
 /// <param name="MembersAt">The index in the shard's log to which <paramref name="Members"/> refers.</param>
-public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> Wanted, LogIndex WantedAt, ImmutableArray<Placement> Members, LogIndex MembersAt)
+public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> Desired, LogIndex DesiredAt, ImmutableArray<Placement> Members, LogIndex MembersAt)
 {
     /// <summary>The replication factor. Default: 0, which means a replica on every member.</summary>
-    public int Copies { get; init; }
+    public int ReplicationFactor { get; init; }
 
     /// <summary>The label that its members should have, or empty. A label requires a replication factor.</summary>
     public string Label { get; init; } = "";
 
     /// <summary>Returns the desired replica on a node, or null.</summary>
-    public Placement? On(NodeId node) =>
-        Wanted.Where(placement => placement.Node == node && placement.Part != ReplicaPart.None).Select(static placement => (Placement?)placement).FirstOrDefault();
+    public Placement? DesiredOn(NodeId node) =>
+        Desired.Where(placement => placement.Node == node && placement.Role != ReplicaRole.None).Select(static placement => (Placement?)placement).FirstOrDefault();
 
     /// <summary>Returns a replica's desired role, or null if the replica is not listed.</summary>
-    public ReplicaPart? PartOf(ReplicaId replica) => Wanted.Where(placement => placement.Replica == replica).Select(static placement => (ReplicaPart?)placement.Part).FirstOrDefault();
+    public ReplicaRole? DesiredRoleOf(ReplicaId replica) => Desired.Where(placement => placement.Replica == replica).Select(static placement => (ReplicaRole?)placement.Role).FirstOrDefault();
 
     /// <summary>
     /// Returns the group's initial voters if its leader has not reported a membership yet, and otherwise an empty list.
@@ -154,11 +155,11 @@ public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> Wa
     public ImmutableArray<Placement> UnreportedVoters(KeyspaceList keyspaces)
     {
         ArgumentNullException.ThrowIfNull(keyspaces);
-        ImmutableArray<ReplicaPlace> initial = Members.IsEmpty ? keyspaces.Find(Shard)?.VotersOf(Shard) ?? [] : [];
+        ImmutableArray<ReplicaLocation> initial = Members.IsEmpty ? keyspaces.Find(Shard)?.VotersOf(Shard) ?? [] : [];
 
         // A group that is older than the map may have replaced its initial voters.
-        return initial.All(voter => PartOf(voter.Replica) is not null)
-            ? [.. initial.Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaPart.Voter))]
+        return initial.All(voter => DesiredRoleOf(voter.Replica) is not null)
+            ? [.. initial.Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaRole.Voter))]
             : [];
     }
 }
@@ -171,12 +172,12 @@ public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> Wa
 public sealed class PlacementTable
 {
     /// <summary>The table without any shard.</summary>
-    public static readonly PlacementTable Empty = new(ImmutableSortedDictionary<ShardId, ShardPlacements>.Empty, ShardChanges.Begin());
+    public static readonly PlacementTable Empty = new(ImmutableSortedDictionary<ShardId, ShardPlacements>.Empty, ShardChangeLog.Begin());
 
     private readonly ImmutableSortedDictionary<ShardId, ShardPlacements> _byShard;
-    private readonly ShardChanges _changes;
+    private readonly ShardChangeLog _changes;
 
-    private PlacementTable(ImmutableSortedDictionary<ShardId, ShardPlacements> byShard, ShardChanges changes) => (_byShard, _changes) = (byShard, changes);
+    private PlacementTable(ImmutableSortedDictionary<ShardId, ShardPlacements> byShard, ShardChangeLog changes) => (_byShard, _changes) = (byShard, changes);
 
     /// <summary>All entries, sorted by shard id.</summary>
     public IEnumerable<ShardPlacements> All => _byShard.Values;
@@ -201,12 +202,13 @@ public sealed class PlacementTable
     /// The table without the non-voting replicas of standby members. They do not count toward a replication factor, so
     /// the planner, which assigns replicas to members, and its reports use this table.
     /// </summary>
-    public PlacementTable Serving => !StandbyMembers.Any() ? this
-        : new(_byShard.SetItems(All.Select(shard => KeyValuePair.Create(shard.Shard, ServingOf(shard)))), _changes)
+    public PlacementTable WithoutStandby => !StandbyMembers.Any() ? this
+        : new(_byShard.SetItems(All.Select(shard => KeyValuePair.Create(shard.Shard, RemoveStandbyReplicas(shard)))),
+            _changes)
         {
             Next = Next,
             Traits = Traits,
-            IsChosen = IsChosen,
+            UsesReplicationFactors = UsesReplicationFactors,
             Encryption = Encryption,
             DistributesStandby = DistributesStandby,
         };
@@ -214,8 +216,9 @@ public sealed class PlacementTable
     /// <summary>True for a standby member.</summary>
     public bool IsStandby(NodeId node) => Traits.GetValueOrDefault(node)?.IsStandby == true;
 
-    /// <summary>One shard of <see cref="Serving"/>, or null.</summary>
-    public ShardPlacements? FindServing(ShardId shard) => Find(shard) is { } found ? ServingOf(found) : null;
+    /// <summary>One shard of <see cref="WithoutStandby"/>, or null.</summary>
+    public ShardPlacements? FindWithoutStandby(
+        ShardId shard) => Find(shard) is { } found ? RemoveStandbyReplicas(found) : null;
 
     /// <summary>Returns a copy in which the shard's entry is added or replaced.</summary>
     public PlacementTable With(ShardPlacements shard)
@@ -225,7 +228,7 @@ public sealed class PlacementTable
         {
             Next = Next,
             Traits = Traits,
-            IsChosen = IsChosen || shard.Copies > 0,
+            UsesReplicationFactors = UsesReplicationFactors || shard.ReplicationFactor > 0,
             Encryption = Encryption,
             DistributesStandby = DistributesStandby,
         };
@@ -236,7 +239,7 @@ public sealed class PlacementTable
     {
         Next = Next,
         Traits = Traits,
-        IsChosen = IsChosen,
+        UsesReplicationFactors = UsesReplicationFactors,
         Encryption = Encryption,
         DistributesStandby = DistributesStandby,
     };
@@ -246,7 +249,7 @@ public sealed class PlacementTable
     {
         Next = next,
         Traits = Traits,
-        IsChosen = IsChosen,
+        UsesReplicationFactors = UsesReplicationFactors,
         Encryption = Encryption,
         DistributesStandby = DistributesStandby,
     };
@@ -256,7 +259,7 @@ public sealed class PlacementTable
     {
         Next = Next,
         Traits = traits,
-        IsChosen = IsChosen,
+        UsesReplicationFactors = UsesReplicationFactors,
         Encryption = Encryption,
         DistributesStandby = DistributesStandby,
     };
@@ -281,7 +284,7 @@ public sealed class PlacementTable
     /// <summary>
     /// True if any shard has or had a replication factor, so that the planner must choose its members.
     /// </summary>
-    public bool IsChosen { get; private init; }
+    public bool UsesReplicationFactors { get; private init; }
 
     /// <summary>Returns a member's attributes, or the defaults if none are recorded.</summary>
     public MemberTraits TraitsOf(NodeId node) => Traits.GetValueOrDefault(node) ?? new(node, "", Weight: 1);
@@ -303,18 +306,20 @@ public sealed class PlacementTable
     public int VolumeReplicas(Keyspace keyspace, int members)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
-        return Find(keyspace.PlacedShards.First()) is { Copies: > 0 and var own } ? own : Math.Clamp(members, 1, 3);
+        return Find(keyspace.PlacedShards.First()) is { ReplicationFactor: > 0 and var factor }
+            ? factor
+            : Math.Clamp(members, 1, 3);
     }
 
     /// <summary>
     /// The members that are assigned a replica of any site of the keyspace except <paramref name="except"/>. A site is
     /// a shard with a full copy of the data; see <see cref="KeyspaceSite"/>.
     /// </summary>
-    public IEnumerable<NodeId> OtherSites(Keyspace keyspace, ShardId except)
+    public IEnumerable<NodeId> MembersOfOtherSites(Keyspace keyspace, ShardId except)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         return keyspace.RedundantShards.Where(shard => shard != except)
-            .SelectMany(shard => FindServing(shard)?.Wanted ?? []).Select(static placement => placement.Node);
+            .SelectMany(shard => FindWithoutStandby(shard)?.Desired ?? []).Select(static placement => placement.Node);
     }
 
     /// <summary>
@@ -322,7 +327,8 @@ public sealed class PlacementTable
     /// qualifies.
     /// </summary>
     public bool RegionAdmits(string region, NodeId member) =>
-        TraitsOf(member).IsIn(region) || !Traits.Values.Any(other => !other.IsStandby && other.IsIn(region));
+        TraitsOf(member).IsInRegion(region)
+            || !Traits.Values.Any(other => !other.IsStandby && other.IsInRegion(region));
 
     /// <summary>
     /// True if the placement rules for sites allow a replica of the shard on the member. A site with a region must stay
@@ -333,17 +339,17 @@ public sealed class PlacementTable
     /// <param name="shard">The shard.</param>
     /// <param name="member">The member.</param>
     /// <param name="mayLeaveRegion">See <see cref="PlacementChange.Move.MayLeaveRegion"/>.</param>
-    public bool SiteFits(KeyspaceList keyspaces, ShardId shard, NodeId member, bool mayLeaveRegion = true)
+    public bool SiteRulesAllow(KeyspaceList keyspaces, ShardId shard, NodeId member, bool mayLeaveRegion = true)
     {
         ArgumentNullException.ThrowIfNull(keyspaces);
         ShardRole role = keyspaces.RoleOf(shard);
-        if (!role.IsRedundant || Find(shard) is not { Copies: > 0 }) { return true; }
+        if (!role.IsRedundant || Find(shard) is not { ReplicationFactor: > 0 }) { return true; }
 
         // A site with a region may share a member with another site. Otherwise two sites that are each in the other's
         // region could not swap members.
         return role.Region is { Length: > 0 } region
-            ? mayLeaveRegion ? RegionAdmits(region, member) : TraitsOf(member).IsIn(region)
-            : !OtherSites(keyspaces.Find(shard)!, shard).Contains(member);
+            ? mayLeaveRegion ? RegionAdmits(region, member) : TraitsOf(member).IsInRegion(region)
+            : !MembersOfOtherSites(keyspaces.Find(shard)!, shard).Contains(member);
     }
 
     /// <summary>As <see cref="KeyspaceList.ChangedSince"/>.</summary>
@@ -357,18 +363,19 @@ public sealed class PlacementTable
     {
         Next = Next,
         Traits = Traits,
-        IsChosen = IsChosen,
+        UsesReplicationFactors = UsesReplicationFactors,
         Encryption = encryption,
         DistributesStandby = distributesStandby,
     };
 
-    private ShardPlacements ServingOf(ShardPlacements shard)
+    private ShardPlacements RemoveStandbyReplicas(ShardPlacements shard)
     {
-        return shard.Wanted.Any(StandsBy) || shard.Members.Any(StandsBy)
-            ? shard with { Wanted = shard.Wanted.RemoveAll(StandsBy), Members = shard.Members.RemoveAll(StandsBy) }
+        return shard.Desired.Any(IsStandbyReplica) || shard.Members.Any(IsStandbyReplica)
+            ? shard with { Desired = shard.Desired.RemoveAll(IsStandbyReplica),
+                Members = shard.Members.RemoveAll(IsStandbyReplica) }
             : shard;
 
-        bool StandsBy(Placement replica) => replica.Part == ReplicaPart.Learner && IsStandby(replica.Node);
+        bool IsStandbyReplica(Placement replica) => replica.Role == ReplicaRole.Learner && IsStandby(replica.Node);
     }
 }
 
@@ -384,15 +391,15 @@ public abstract record PlacementChange
     /// and removed members lose theirs.
     /// </summary>
     /// <param name="All">The members of the cluster's Raft group.</param>
-    /// <param name="Begins">
+    /// <param name="ActivatesMap">
     /// True to activate the placement map. Until then it records nothing, even if members change.
     /// </param>
-    public sealed record Cluster(ImmutableArray<Placement> All, bool Begins) : PlacementChange;
+    public sealed record Cluster(ImmutableArray<Placement> All, bool ActivatesMap) : PlacementChange;
 
     /// <summary>
     /// Sets the desired role of a node's replica of a shard, which adds or removes the replica if necessary.
     /// </summary>
-    public sealed record Place(ShardId Shard, NodeId Node, ReplicaPart Part) : PlacementChange;
+    public sealed record Place(ShardId Shard, NodeId Node, ReplicaRole Role) : PlacementChange;
 
     /// <summary>A member reports its zone and weight.</summary>
     public sealed record Describe(NodeId Node, string Zone, long Weight) : PlacementChange
@@ -406,10 +413,10 @@ public abstract record PlacementChange
     /// move was planned, so concurrent planners are safe.
     /// </summary>
     /// <param name="Shard">The shard.</param>
-    /// <param name="WantedAt">The version of the desired placement that the planner saw.</param>
+    /// <param name="DesiredAt">The version of the desired placement that the planner saw.</param>
     /// <param name="To">The node that gains a replica, or none.</param>
     /// <param name="From">The node that loses its replica, or none.</param>
-    public sealed record Move(ShardId Shard, LogIndex WantedAt, NodeId To, NodeId From) : PlacementChange
+    public sealed record Move(ShardId Shard, LogIndex DesiredAt, NodeId To, NodeId From) : PlacementChange
     {
         /// <summary>
         /// True if a site whose region has no members may move to any member. It depends on the feature level of the
@@ -424,14 +431,14 @@ public abstract record PlacementChange
     public sealed record BeginSplit(ShardId Shard, int Slot) : PlacementChange;
 
     /// <summary>
-    /// A step in splitting a keyspace until it has <see cref="Keyspace.WantedShards"/> shards. A late or repeated step
+    /// A step in splitting a keyspace until it has <see cref="Keyspace.TargetShardCount"/> shards. A late or repeated step
     /// is harmless.
     /// </summary>
     /// <param name="Keyspace">The keyspace's first shard.</param>
     /// <param name="Step">The step.</param>
     /// <param name="Percent">That shard's <see cref="ISplitMachine.ConvertedPercent"/>.</param>
-    /// <param name="GivenUp">The number of members that forced recoveries have declared lost.</param>
-    public sealed record Growth(ShardId Keyspace, GrowthStep Step, int Percent, int GivenUp) : PlacementChange;
+    /// <param name="LostCount">The number of members that forced recoveries have declared lost.</param>
+    public sealed record Growth(ShardId Keyspace, GrowthStep Step, int Percent, int LostCount) : PlacementChange;
 
     /// <summary>A shard reports the progress of a split.</summary>
     /// <param name="Child">The shard that the split creates.</param>
@@ -439,22 +446,22 @@ public abstract record PlacementChange
     public sealed record Split(ShardId Child, SplitStage Stage) : PlacementChange;
 
     /// <summary>An operator sets a shard's replication factor. Later changes add or remove the replicas.</summary>
-    public sealed record Copies(ShardId Shard, int Count) : PlacementChange;
+    public sealed record ReplicationFactor(ShardId Shard, int Count) : PlacementChange;
 
     /// <summary>An operator sets a member's mode.</summary>
     /// <param name="Node">The member.</param>
-    /// <param name="Is">The new mode.</param>
-    /// <param name="Until">The end of the maintenance, on the clock of the cluster's Raft group.</param>
-    public sealed record Mode(NodeId Node, MemberMode Is, long Until) : PlacementChange;
+    /// <param name="NewMode">The new mode.</param>
+    /// <param name="MaintenanceEnd">The end of the maintenance, on the clock of the cluster's Raft group.</param>
+    public sealed record Mode(NodeId Node, MemberMode NewMode, long MaintenanceEnd) : PlacementChange;
 
     /// <summary>
     /// A recovery from quorum loss makes the map agree with the surviving replicas of a shard, whose log may have
     /// become shorter.
     /// </summary>
     /// <param name="Shard">The shard.</param>
-    /// <param name="WantedAt">The version that the recovery knew. If that has changed, nothing happens.</param>
+    /// <param name="DesiredAt">The version that the recovery knew. If that has changed, nothing happens.</param>
     /// <param name="Replicas">The listed replicas with their new roles. One without an id is a new replica.</param>
-    public sealed record Reinstate(ShardId Shard, LogIndex WantedAt, ImmutableArray<Placement> Replicas)
+    public sealed record Reinstate(ShardId Shard, LogIndex DesiredAt, ImmutableArray<Placement> Replicas)
         : PlacementChange;
 
     /// <summary>
@@ -462,16 +469,16 @@ public abstract record PlacementChange
     /// cannot hold it.
     /// </summary>
     /// <param name="Keyspace">The keyspace's first shard.</param>
-    /// <param name="Expected">The number of volumes that the keyspace must have before.</param>
+    /// <param name="ExpectedCount">The number of volumes that the keyspace must have before.</param>
     /// <param name="IsCoded">True if the volume is to use the keyspace's erasure code.</param>
-    /// <param name="Places">The members that host its initial voters.</param>
-    public sealed record AddVolume(ShardId Keyspace, int Expected, bool IsCoded, ImmutableArray<NodeId> Places)
+    /// <param name="Nodes">The members that host its initial voters.</param>
+    public sealed record AddVolume(ShardId Keyspace, int ExpectedCount, bool IsCoded, ImmutableArray<NodeId> Nodes)
         : PlacementChange;
 
     /// <summary>A member reports the state of a site.</summary>
     /// <param name="Shard">The site.</param>
-    /// <param name="IsFilled">True if it has caught up. False if it is unusable, and must be replaced.</param>
-    public sealed record Site(ShardId Shard, bool IsFilled) : PlacementChange
+    /// <param name="IsCaughtUp">True if it has caught up. False if it is unusable, and must be replaced.</param>
+    public sealed record Site(ShardId Shard, bool IsCaughtUp) : PlacementChange
     {
         /// <summary>
         /// The members for the site that replaces it. Default: empty, which means the same members as now.
@@ -511,10 +518,10 @@ public abstract record PlacementChange
     /// longer members.
     /// </summary>
     /// <param name="Shard">The shard.</param>
-    /// <param name="WantedAt">
+    /// <param name="DesiredAt">
     /// The version of the desired placement that the leader saw. The report is ignored if that has changed.
     /// </param>
     /// <param name="Members">All members, in order of id.</param>
     /// <param name="At">The index in the shard's log to which the membership refers.</param>
-    public sealed record Report(ShardId Shard, LogIndex WantedAt, ImmutableArray<Placement> Members, LogIndex At) : PlacementChange;
+    public sealed record Report(ShardId Shard, LogIndex DesiredAt, ImmutableArray<Placement> Members, LogIndex At) : PlacementChange;
 }

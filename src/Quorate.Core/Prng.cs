@@ -26,8 +26,8 @@ public sealed class Prng
     /// Derives an independent generator, so that an extra draw in one component does not change the numbers of the
     /// others.
     /// </summary>
-    /// <param name="use">Any constant that identifies the component.</param>
-    public Prng Split(ulong use) => unchecked(new(Next() ^ (use * 0x9E3779B97F4A7C15)));
+    /// <param name="streamId">Any constant that identifies the component.</param>
+    public Prng Split(ulong streamId) => unchecked(new(Next() ^ (streamId * 0x9E3779B97F4A7C15)));
 
     /// <summary>Returns a copy that produces the same sequence from here on.</summary>
     public Prng Clone() => (Prng)MemberwiseClone();

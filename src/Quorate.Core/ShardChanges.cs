@@ -4,37 +4,37 @@ namespace Quorate.Core;
 /// A linked history of the shards that changed between versions of an immutable list, so that a consumer need not scan
 /// the whole list. Nodes are compared by reference.
 /// </summary>
-internal sealed class ShardChanges
+internal sealed class ShardChangeLog
 {
     private const int MaxLength = 1024;
 
     private readonly ShardId _shard;
-    private readonly ShardChanges? _before;
+    private readonly ShardChangeLog? _previous;
     private readonly int _count;
 
-    private ShardChanges(ShardId shard, ShardChanges? before, int count) => (_shard, _before, _count) = (shard, before, count);
+    private ShardChangeLog(ShardId shard, ShardChangeLog? previous, int count) => (_shard, _previous, _count) = (shard, previous, count);
 
     /// <summary>Starts a new history.</summary>
-    public static ShardChanges Begin() => new(default, before: null, count: 0);
+    public static ShardChangeLog Begin() => new(default, previous: null, count: 0);
 
     /// <summary>
     /// Appends a change. When the history is full it starts a new one instead, so that old nodes can be collected.
     /// <see cref="Since"/> then returns null for older versions.
     /// </summary>
-    public ShardChanges With(ShardId shard) => _count < MaxLength ? new(shard, this, _count + 1) : Begin();
+    public ShardChangeLog With(ShardId shard) => _count < MaxLength ? new(shard, this, _count + 1) : Begin();
 
     /// <summary>Appends several changes.</summary>
-    public ShardChanges With(IEnumerable<ShardId> shards) => shards.Aggregate(this, static (changes, shard) => changes.With(shard));
+    public ShardChangeLog With(IEnumerable<ShardId> shards) => shards.Aggregate(this, static (changes, shard) => changes.With(shard));
 
     /// <summary>
     /// Returns the shards that changed after <paramref name="earlier"/>, or null if that node is not in this history.
     /// </summary>
-    public IReadOnlyCollection<ShardId>? Since(ShardChanges earlier)
+    public IReadOnlyCollection<ShardId>? Since(ShardChangeLog earlier)
     {
         var shards = new SortedSet<ShardId>();
-        for (ShardChanges change = this; change != earlier; change = change._before)
+        for (ShardChangeLog change = this; change != earlier; change = change._previous)
         {
-            if (change._before is null) { return null; }
+            if (change._previous is null) { return null; }
             shards.Add(change._shard);
         }
 

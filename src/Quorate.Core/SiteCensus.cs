@@ -10,42 +10,47 @@ namespace Quorate.Core;
 public sealed class SiteCensus(Keyspace keyspace, PlacementTable table, IReadOnlyDictionary<NodeId, bool> members)
 {
     /// <summary>True if enough sites are serving to reach both W and R.</summary>
-    public bool IsAvailable => Suffice(keyspace.Sites.Count(Serves));
+    public bool IsAvailable => MeetsQuorums(keyspace.Sites.Count(IsServing));
 
     /// <summary>True if at least one site is serving, so that new sites can copy the data from it.</summary>
-    public bool CanFill => keyspace.Sites.Any(Serves);
+    public bool HasServingSite => keyspace.Sites.Any(IsServing);
 
     /// <summary>
     /// True if too many sites have lost their data or are still copying it: the others cannot reach W or R, or may lack
     /// an acknowledged write.
     /// </summary>
-    public bool NeedsVacantSites => keyspace.Sites.Count(LacksData) is var lacking
-        && (lacking >= keyspace.Quorums.Write || !Suffice(keyspace.Sites.Length - lacking));
+    public bool LacksSitesWithData => keyspace.Sites.Count(LacksData) is var lacking
+        && (lacking >= keyspace.Quorums.Write || !MeetsQuorums(keyspace.Sites.Length - lacking));
 
     /// <summary>The members of the cluster that have a replica of the site, or are getting one.</summary>
-    public IEnumerable<NodeId> HoldersOf(KeyspaceSite site)
+    public IEnumerable<NodeId> MembersOf(KeyspaceSite site)
     {
         ArgumentNullException.ThrowIfNull(site);
-        return table.FindServing(site.Shard) is not { } placed ? []
-            : placed.Wanted.Concat(placed.Members).Select(static one => one.Node).Where(members.ContainsKey).Distinct();
+        return table.FindWithoutStandby(site.Shard) is not { } placements ? []
+            : placements.Desired.Concat(placements.Members).Select(static replica => replica.Node).Where(
+                members.ContainsKey).Distinct();
     }
 
     /// <summary>True if all members of the site have left the cluster, so that its data is gone.</summary>
-    public bool IsVacant(KeyspaceSite site) => !HoldersOf(site).Any();
+    public bool HasNoMembers(KeyspaceSite site) => !MembersOf(site).Any();
 
     /// <summary>True if no member of the site is reachable.</summary>
-    public bool IsSilent(KeyspaceSite site) => !HoldersOf(site).Any(IsHeard);
+    public bool IsUnreachable(KeyspaceSite site) => !MembersOf(site).Any(IsReachable);
 
     /// <summary>True if the site has finished copying the data, and a majority of its voters are reachable.</summary>
-    public bool Serves(KeyspaceSite site)
+    public bool IsServing(KeyspaceSite site)
     {
-        if (site is not { IsFilling: false } || table.FindServing(site.Shard) is not { } placed) { return false; }
+        if (site is not { IsCatchingUp: false } || table.FindWithoutStandby(site.Shard) is not { } placements)
+        {
+            return false;
+        }
+
         NodeId[] voters =
         [
-            .. (placed.Members.IsEmpty ? placed.Wanted : placed.Members)
-                .Where(static one => one.Part == ReplicaPart.Voter).Select(static one => one.Node),
+            .. (placements.Members.IsEmpty ? placements.Desired : placements.Members)
+                .Where(static replica => replica.Role == ReplicaRole.Voter).Select(static replica => replica.Node),
         ];
-        return 2 * voters.Count(IsHeard) > voters.Length;
+        return 2 * voters.Count(IsReachable) > voters.Length;
     }
 
     /// <summary>
@@ -56,13 +61,13 @@ public sealed class SiteCensus(Keyspace keyspace, PlacementTable table, IReadOnl
     /// <param name="member">
     /// The member to declare lost. Other unreachable sites on that member count as lost too.
     /// </param>
-    public bool CanSpare(KeyspaceSite site, NodeId member) =>
-        IsSilent(site) && CanFill && (LacksData(site) || keyspace.Quorums.Write > keyspace.Sites.Count(
-            other => LacksData(other) || (IsSilent(other) && HoldersOf(other).Contains(member))));
+    public bool CanDeclareLost(KeyspaceSite site, NodeId member) =>
+        IsUnreachable(site) && HasServingSite && (LacksData(site) || keyspace.Quorums.Write > keyspace.Sites.Count(
+            other => LacksData(other) || (IsUnreachable(other) && MembersOf(other).Contains(member))));
 
-    private bool LacksData(KeyspaceSite site) => site.IsFilling || IsVacant(site);
+    private bool LacksData(KeyspaceSite site) => site.IsCatchingUp || HasNoMembers(site);
 
-    private bool Suffice(int sites) => sites >= Math.Max(keyspace.Quorums.Write, keyspace.Quorums.Read);
+    private bool MeetsQuorums(int sites) => sites >= Math.Max(keyspace.Quorums.Write, keyspace.Quorums.Read);
 
-    private bool IsHeard(NodeId member) => members.GetValueOrDefault(member);
+    private bool IsReachable(NodeId member) => members.GetValueOrDefault(member);
 }

@@ -12,7 +12,7 @@ namespace Quorate.Core;
 /// which may be on any member.
 /// </param>
 /// <param name="Voters">Its initial voters.</param>
-public sealed record KeyspaceSite(ShardId Shard, string Region, ImmutableArray<ReplicaPlace> Voters)
+public sealed record KeyspaceSite(ShardId Shard, string Region, ImmutableArray<ReplicaLocation> Voters)
 {
     /// <summary>The minimum number of sites of a new keyspace. An operator can remove all but one.</summary>
     public const int MinCount = 2;
@@ -21,12 +21,13 @@ public sealed record KeyspaceSite(ShardId Shard, string Region, ImmutableArray<R
     public const int MaxCount = 7;
 
     /// <summary>True if it was added to an existing keyspace, so that it lacks data until it has caught up.</summary>
-    public bool IsAdded { get; init; }
+    public bool IsAddedLater { get; init; }
 
-    /// <summary>True until the leader of an added site has reported <see cref="ISiteMachine.IsFilled"/>.</summary>
-    public bool IsFilling { get; init; }
+    /// <summary>True until the leader of an added site has reported <see cref="ISiteMachine.IsCaughtUp"/>.</summary>
+    public bool IsCatchingUp { get; init; }
 
-    internal ShardRole Role => ShardRole.Site with { TakesDump = !IsAdded, IsFilling = IsFilling, Region = Region };
+    internal ShardRole Role =>
+        ShardRole.Site with { IsRestoredFromDump = !IsAddedLater, IsCatchingUp = IsCatchingUp, Region = Region };
 }
 
 /// <summary>The default number of sites that take part in a request. A request may override it.</summary>
@@ -35,24 +36,24 @@ public sealed record KeyspaceSite(ShardId Shard, string Region, ImmutableArray<R
 public readonly record struct SiteQuorums(int Write, int Read)
 {
     /// <summary>True if both quorums are valid for this number of sites.</summary>
-    public bool Fit(int sites) => Write >= 1 && Write <= sites && Read >= 1 && Read <= sites;
+    public bool AreValidFor(int sites) => Write >= 1 && Write <= sites && Read >= 1 && Read <= sites;
 }
 
 /// <summary>The initial placement of a new site.</summary>
 /// <param name="Region">See <see cref="KeyspaceSite.Region"/>.</param>
 /// <param name="Members">The members that host its initial voters.</param>
-public sealed record SitePlace(string Region, ImmutableArray<NodeId> Members)
+public sealed record SitePlacement(string Region, ImmutableArray<NodeId> Members)
 {
     /// <summary>
-    /// See <see cref="KeyspaceSite.IsAdded"/>. A restore sets it for the sites that copy their data from other sites
+    /// See <see cref="KeyspaceSite.IsAddedLater"/>. A restore sets it for the sites that copy their data from other sites
     /// instead of the backup.
     /// </summary>
-    public bool IsAdded { get; init; }
+    public bool IsAddedLater { get; init; }
 }
 
 /// <summary>The state machine of a <see cref="KeyspaceSite"/>. It is called on its replica's event loop.</summary>
 public interface ISiteMachine : IStateMachine
 {
     /// <summary>False until a site that was added has caught up with the others.</summary>
-    bool IsFilled { get; }
+    bool IsCaughtUp { get; }
 }

@@ -12,7 +12,7 @@ public readonly record struct SlotRange(int First, int Last)
     public const int Count = 16384;
 
     /// <summary>The lowest slot at which a shard can be split, because slot 0 alone means an unsharded one.</summary>
-    public const int LowestSplit = 2;
+    public const int MinSplitSlot = 2;
 
     /// <summary>Divides all slots into <paramref name="parts"/> nearly equal ranges, and returns one of them.</summary>
     public static SlotRange Part(int part, int parts) => new(part * Count / parts, ((part + 1) * Count / parts) - 1);

@@ -20,5 +20,5 @@ public readonly record struct SplitPolicy(long Bytes, long BytesPerSecond)
     public static SplitPolicy Standard => new(2L << 30, 4L << 20);
 
     /// <summary>True if any threshold is set.</summary>
-    public bool IsOn => this != default;
+    public bool IsEnabled => this != default;
 }

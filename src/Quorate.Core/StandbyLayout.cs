@@ -15,39 +15,43 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     /// The standby members that are assigned a replica of a shard. If <see cref="PlacementTable.DistributesStandby"/>
     /// is set, the most recently assigned member is last.
     /// </summary>
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => !table.DistributesStandby || shard == ShardId.Cluster
+    public IReadOnlyList<NodeId> AssignedMembersOf(
+        ShardId shard) => !table.DistributesStandby || shard == ShardId.Cluster
         ? Members
-        : [.. (table.Find(shard)?.Wanted ?? []).Where(one => one.Part != ReplicaPart.None && table.IsStandby(one.Node))
-            .Select(static one => one.Node)];
+        : [.. (table.Find(shard)?.Desired ?? []).Where(
+            replica => replica.Role != ReplicaRole.None && table.IsStandby(replica.Node))
+            .Select(static replica => replica.Node)];
 
     /// <summary>The shard's replication factor in the standby region.</summary>
-    public int FactorOf(ShardId shard)
+    public int ReplicationFactorOf(ShardId shard)
     {
         Keyspace? keyspace = keyspaces.Find(shard);
 
         // The first shard of a keyspace with volumes indexes their files. Every standby member needs that index to
         // decide which files it may delete.
         bool isIndex = keyspace is { Volumes.IsEmpty: false } && keyspace.Shard == shard;
-        int copies = table.DistributesStandby && !isIndex ? table.Find(shard)?.Copies ?? 0 : 0;
+        int factor = table.DistributesStandby && !isIndex ? table.Find(shard)?.ReplicationFactor ?? 0 : 0;
 
         // Several sites (full copies of a keyspace) may share a standby member, so the number of sites adds no
         // redundancy here. Each site therefore gets as many replicas as all sites have together.
-        return copies == 0 ? Members.Count : Math.Min(Members.Count, copies * Math.Max(1, keyspace?.Sites.Length ?? 0));
+        return factor == 0 ? Members.Count : Math.Min(Members.Count, factor * Math.Max(1, keyspace?.Sites.Length ?? 0));
     }
 
     /// <summary>
     /// The number of assigned standby replicas, at least 1. The extra replica of a move in progress does not count.
     /// </summary>
-    public int ReplicasOf(ShardId shard) => Math.Clamp(HoldersOf(shard).Count, 1, Math.Max(1, FactorOf(shard)));
+    public int ReplicaCountOf(
+        ShardId shard) => Math.Clamp(AssignedMembersOf(shard).Count, 1, Math.Max(1, ReplicationFactorOf(shard)));
 
     /// <summary>
     /// The smallest number of standby replicas that overlaps every majority of them. Data that this many replicas store
     /// thus survives a failover to any majority.
     /// </summary>
-    public int WitnessesOf(ShardId shard) => (ReplicasOf(shard) + 1) / 2;
+    public int OverlapQuorumOf(ShardId shard) => (ReplicaCountOf(shard) + 1) / 2;
 
     /// <summary>
     /// True if the member is assigned a replica of the shard, and is not the target of a move in progress.
     /// </summary>
-    public bool ReliesOn(NodeId member, ShardId shard) => HoldersOf(shard).Take(FactorOf(shard)).Contains(member);
+    public bool IsEstablishedOn(
+        NodeId member, ShardId shard) => AssignedMembersOf(shard).Take(ReplicationFactorOf(shard)).Contains(member);
 }

@@ -42,28 +42,29 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
     /// <summary>
     /// The hash that a majority of the voters reported, which counts as correct. Null while there is none.
     /// </summary>
-    public ulong? Agreed => Majority(Voters, Reports);
+    public ulong? MajorityHash => Majority(Voters, Reports);
 
     /// <summary>
     /// True if all voters have reported and no hash has a majority, so that the correct state is unknown.
     /// </summary>
-    public bool IsUndecided => Agreed is null && !Voters.IsEmpty && Voters.All(Has);
+    public bool IsUndecided => MajorityHash is null && !Voters.IsEmpty && Voters.All(HasReported);
 
     /// <summary>The reports that differ from the agreed hash.</summary>
-    public IEnumerable<StateReport> Wrong => Reports.Where(report => Agreed is { } agreed && report.Hash != agreed);
+    public IEnumerable<StateReport> DivergentReports =>
+        Reports.Where(report => MajorityHash is { } majority && report.Hash != majority);
 
     /// <summary>True if the replica has reported.</summary>
-    public bool Has(ReplicaId replica) => Reports.Any(report => report.Replica == replica);
+    public bool HasReported(ReplicaId replica) => Reports.Any(report => report.Replica == replica);
 
     /// <summary>
     /// Returns the check with a report added. Returns null if the report belongs to another check, is a duplicate, or
     /// exceeds the limit.
     /// </summary>
     public StateCheck? With(LogIndex at, StateReport report) =>
-        at != At || Has(report.Replica) || Reports.Length == MaxReports ? null : this with { Reports = Reports.Add(report) };
+        at != At || HasReported(report.Replica) || Reports.Length == MaxReports ? null : this with { Reports = Reports.Add(report) };
 
     /// <summary>True if the latest report made the check undecided.</summary>
-    public bool EndsInDoubt => IsUndecided && Reports is [.., var last] && Voters.Contains(last.Replica);
+    public bool BecameUndecided => IsUndecided && Reports is [.., var last] && Voters.Contains(last.Replica);
 
     /// <summary>
     /// Encodes the check: format u8 (1), index varuint, hash format varuint, n varuint, n x voter u64, m varuint, m
@@ -99,9 +100,9 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
 
     private static ulong? Majority(ImmutableArray<ReplicaId> voters, ImmutableArray<StateReport> reports)
     {
-        foreach (IGrouping<ulong, StateReport> same in reports.Where(report => voters.Contains(report.Replica)).GroupBy(report => report.Hash))
+        foreach (IGrouping<ulong, StateReport> sameHash in reports.Where(report => voters.Contains(report.Replica)).GroupBy(report => report.Hash))
         {
-            if (2 * same.Count() > voters.Length) { return same.Key; }
+            if (2 * sameHash.Count() > voters.Length) { return sameHash.Key; }
         }
 
         return null;
@@ -113,7 +114,7 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
 /// <see cref="FeatureLevel.HostChecks"/>. The machine's own commands start them and report their results, and the
 /// machine stores them. Only machines older than that level implement this.
 /// </summary>
-public interface IOldChecks
+public interface ILegacyChecks
 {
     /// <summary>The latest check, or null. It is a new object after each change.</summary>
     StateCheck? Last { get; }

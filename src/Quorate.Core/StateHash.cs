@@ -46,9 +46,9 @@ public struct StateHash
     {
         Add((ulong)bytes.Length);
         for (; bytes.Length >= 8; bytes = bytes[8..]) { Add(BinaryPrimitives.ReadUInt64LittleEndian(bytes)); }
-        ulong rest = 0;
-        foreach (byte b in bytes) { rest = (rest << 8) | b; }
-        Add(rest);
+        ulong tail = 0;
+        foreach (byte b in bytes) { tail = (tail << 8) | b; }
+        Add(tail);
     }
 
     /// <summary>
@@ -67,7 +67,7 @@ public sealed class RecordHasher(Func<IStoreReader, ICompactionFilter?> newFilte
 {
     private ICompactionFilter? _filter;
     private StateHash _hash;
-    private byte[] _from = [1]; // The next step's first key. Keys that begin with 0 are not the machine's.
+    private byte[] _resumeKey = [1]; // The next step's first key. Keys that begin with 0 are not the machine's.
     private bool _hasBegun;
 
     /// <inheritdoc/>
@@ -80,12 +80,12 @@ public sealed class RecordHasher(Func<IStoreReader, ICompactionFilter?> newFilte
     public bool Step(IStoreReader store, long bytes)
     {
         if (!_hasBegun) { (_hasBegun, _filter) = (true, newFilter(store)); }
-        using ICursor records = store.OpenCursor(_from, default);
+        using ICursor records = store.OpenCursor(_resumeKey, default);
         for (bool isValid = records.SeekFirst(); isValid; isValid = records.Next())
         {
             if (bytes <= 0)
             {
-                _from = records.Key.ToArray();
+                _resumeKey = records.Key.ToArray();
                 return false;
             }
 

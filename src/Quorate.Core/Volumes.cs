@@ -32,10 +32,12 @@ public readonly record struct ErasureScheme(int Data, int Parity)
 /// <param name="Voters">Its initial voters.</param>
 /// <param name="Erasure">How its chunks are coded. This never changes.</param>
 public sealed record KeyspaceVolume(
-    ShardId Shard, int Machine, ImmutableArray<ReplicaPlace> Voters, ErasureScheme Erasure)
+    ShardId Shard, int Machine, ImmutableArray<ReplicaLocation> Voters, ErasureScheme Erasure)
 {
     internal ShardRole Role =>
-        Erasure.IsNone ? ShardRole.Volume : ShardRole.Volume with { Replicas = ReplicaRule.Fixed, Erasure = Erasure };
+        Erasure.IsNone
+            ? ShardRole.Volume
+            : ShardRole.Volume with { Replicas = ReplicaCountRule.Fixed, Erasure = Erasure };
 }
 
 /// <summary>The state machine of a <see cref="KeyspaceVolume"/>. It is called on its replica's event loop.</summary>
@@ -56,5 +58,5 @@ public interface IVolumeMachine : IStateMachine
     /// <param name="leaving">The replica. The applied state includes its demotion.</param>
     /// <param name="voters">The voters.</param>
     /// <param name="isHeard">Returns true for a replica that the leader can reach.</param>
-    bool CanSpare(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard);
+    bool CanRemoveReplica(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard);
 }

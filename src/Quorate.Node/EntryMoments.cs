@@ -6,8 +6,8 @@ namespace Quorate.Node;
 /// When an entry of a shard's log reached each stage on one node, as values of <see cref="Stopwatch.GetTimestamp"/>. A
 /// value is 0 if the entry has not reached that stage, or if the node no longer keeps its times.
 /// </summary>
-/// <param name="Logged">When the node appended the entry.</param>
+/// <param name="Appended">When the node appended the entry.</param>
 /// <param name="Synced">When the entry was durable on the node's disk.</param>
-/// <param name="Agreed">When the node learned that the entry was committed.</param>
+/// <param name="Committed">When the node learned that the entry was committed.</param>
 /// <param name="Applied">When the node applied the entry.</param>
-public readonly record struct EntryMoments(long Logged, long Synced, long Agreed, long Applied);
+public readonly record struct EntryTimestamps(long Appended, long Synced, long Committed, long Applied);

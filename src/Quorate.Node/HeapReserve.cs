@@ -20,7 +20,7 @@ internal static class HeapReserve
     private const long MinReserve = 32L << 20;
 
     private static long _nextCheck = long.MaxValue; // The total of allocated bytes at which the next check is due.
-    private static long _committed; // The committed bytes after the last collection that this class ran.
+    private static long _committedAfterGc; // The committed bytes after the last collection that this class ran.
 
     /// <summary>Enables the checks. Only a dedicated server process calls it.</summary>
     public static void Enable() => Volatile.Write(ref _nextCheck, 0);
@@ -28,24 +28,24 @@ internal static class HeapReserve
     /// <summary>
     /// Collects garbage if too little of the heap limit is left uncommitted. Most calls only compare two numbers.
     /// </summary>
-    public static void Keep()
+    public static void CollectIfNeeded()
     {
-        long due = Volatile.Read(ref _nextCheck);
-        if (due == long.MaxValue || GC.GetTotalAllocatedBytes() < due) { return; }
-        if (Interlocked.CompareExchange(ref _nextCheck, long.MaxValue, due) != due) { return; }
-        GCMemoryInfo last = GC.GetGCMemoryInfo();
-        long limit = last.TotalAvailableMemoryBytes;
+        long checkAt = Volatile.Read(ref _nextCheck);
+        if (checkAt == long.MaxValue || GC.GetTotalAllocatedBytes() < checkAt) { return; }
+        if (Interlocked.CompareExchange(ref _nextCheck, long.MaxValue, checkAt) != checkAt) { return; }
+        GCMemoryInfo lastGc = GC.GetGCMemoryInfo();
+        long limit = lastGc.TotalAvailableMemoryBytes;
         if (limit > MaxLimit) { return; }
 
         // The runtime reports the committed memory only as of the last collection.
-        long growth = GC.GetTotalMemory(forceFullCollection: false) - (last.HeapSizeBytes - last.FragmentedBytes);
+        long growth = GC.GetTotalMemory(forceFullCollection: false) - (lastGc.HeapSizeBytes - lastGc.FragmentedBytes);
 
         // The reserve is at most half of what was left free, or a full heap would be collected again and again.
-        long reserve = Math.Min(Math.Max(limit / 10, MinReserve), (limit - _committed) / 2);
-        if (last.TotalCommittedBytes + growth > limit - reserve)
+        long reserve = Math.Min(Math.Max(limit / 10, MinReserve), (limit - _committedAfterGc) / 2);
+        if (lastGc.TotalCommittedBytes + growth > limit - reserve)
         {
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-            _committed = GC.GetGCMemoryInfo().TotalCommittedBytes;
+            _committedAfterGc = GC.GetGCMemoryInfo().TotalCommittedBytes;
         }
 
         Volatile.Write(ref _nextCheck, GC.GetTotalAllocatedBytes() + (limit / 64));

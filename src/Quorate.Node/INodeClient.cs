@@ -65,7 +65,7 @@ public interface INodeClient
     /// <summary>The wall-clock time on which the cluster's voters agree. Use it for dates that users see.</summary>
     DateTimeOffset AgreedTime => Time.GetUtcNow();
 
-    /// <inheritdoc cref="AgreedClock.Reached"/>
+    /// <inheritdoc cref="AgreedClock.MajorityReachedTime"/>
     DateTimeOffset ReachedTime => AgreedTime;
 
     /// <summary>How far this member's wall clock is ahead of <see cref="AgreedTime"/>.</summary>
@@ -108,7 +108,7 @@ public interface INodeClient
     /// Forwards the commands in flight to other members when their replica leaves this node. If it is null, as by
     /// default, their outcome is unknown.
     /// </summary>
-    Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
+    Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? ProposalForwarder
     {
         set { }
     }
@@ -159,7 +159,7 @@ public interface INodeClient
     /// A message for the operator while a restarted member refuses to serve, because it cannot yet rule out that the
     /// standby region has taken over. Otherwise null.
     /// </summary>
-    string? HoldReason => null;
+    string? StandbyWaitReason => null;
 
     /// <summary>The current health problems of this member and its keyspaces.</summary>
     IReadOnlyList<HealthProblem> Problems => [];
@@ -180,8 +180,8 @@ public interface INodeClient
     /// </summary>
     bool IsJoining => false;
 
-    /// <inheritdoc cref="NodeCore.GivenUpMembers"/>
-    ImmutableSortedSet<NodeId> GivenUpMembers => [];
+    /// <inheritdoc cref="NodeCore.LostMembers"/>
+    ImmutableSortedSet<NodeId> LostMembers => [];
 
     /// <summary>Returns the peers that are connected now.</summary>
     HashSet<NodeId> ConnectedPeers() => [];
@@ -214,21 +214,21 @@ public interface INodeClient
     /// </summary>
     /// <param name="shard">The shard.</param>
     /// <param name="damage">The exception that the view threw.</param>
-    void Damaged(ShardId shard, CorruptFileException damage);
+    void ReportCorruption(ShardId shard, CorruptFileException damage);
 
     /// <summary>
     /// True if this node can serve the shard's state: it has a replica, and that replica is not waiting for its data.
     /// </summary>
-    bool Shows(ShardId shard) => StatusOf(shard) is not null;
+    bool CanServe(ShardId shard) => StatusOf(shard) is not null;
 
     /// <inheritdoc cref="NodeCore.AccessOf"/>
-    AccessMark? AccessOf(ShardId shard) => null;
+    AccessVersion? AccessMarkOf(ShardId shard) => null;
 
     /// <summary>
     /// The members that have a replica of the shard, as far as this node knows. Voters come first, starting with those
     /// whose replica is not being moved away. This node may be among them.
     /// </summary>
-    IReadOnlyList<NodeId> HoldersOf(ShardId shard) => [];
+    IReadOnlyList<NodeId> NodesHosting(ShardId shard) => [];
 
     /// <summary>
     /// True if the shard is assigned to this node, as far as it knows. Its replica may not exist yet.
@@ -236,7 +236,7 @@ public interface INodeClient
     bool IsAssigned(ShardId shard) => false;
 
     /// <summary>The shard's replication factor, as far as this node knows; 0 means all members.</summary>
-    int CopiesOf(ShardId shard) => 0;
+    int ReplicationFactorOf(ShardId shard) => 0;
 
     /// <summary>
     /// The assignment of replicas to members, as this node has applied it; null if there is none yet.
@@ -272,13 +272,13 @@ public interface INodeClient
     /// Requests the move of a replica. After the outcome Done, <see cref="PlacementsAsync"/> shows whether the move has
     /// begun.
     /// </summary>
-    ValueTask<RequestOutcome> MoveAsync(PlacementChange.Move move) => new(RequestOutcome.NoShard);
+    ValueTask<RequestOutcome> MoveReplicaAsync(PlacementChange.Move move) => new(RequestOutcome.NoShard);
 
     /// <summary>See <see cref="NodeCore.StandbyLag"/>.</summary>
     TimeSpan? StandbyLag => null;
 
     /// <summary>Begins a planned switchover to the standby region; see <see cref="PlacementChange.Switch"/>.</summary>
-    ValueTask<RequestOutcome> SwitchAsync(NodeId standby) => new(RequestOutcome.NoShard);
+    ValueTask<RequestOutcome> BeginSwitchoverAsync(NodeId standby) => new(RequestOutcome.NoShard);
 
     /// <summary>This node's state of the volumes, the shards that store large S3 objects as files.</summary>
     INodeVolumes Volumes => throw new NotSupportedException("This member cannot hold volumes.");
@@ -296,10 +296,10 @@ public interface INodeClient
     ValueTask<RequestOutcome> ReplaceSiteAsync(ShardId site) => new(RequestOutcome.NoShard);
 
     /// <summary>The connections for forwarding requests to other members. Null if there are none.</summary>
-    ICallConnections? Calls => null;
+    ICallConnections? CallConnections => null;
 
     /// <summary>The connections that carry the files of volumes between members. Null if there are none.</summary>
-    ICallConnections? BulkCalls => null;
+    ICallConnections? BulkConnections => null;
 
     /// <summary>True if the member is this node, or has a live connection to it.</summary>
     bool IsConnectedTo(NodeId member) => true;
@@ -316,5 +316,5 @@ public interface INodeClient
     /// <param name="shard">The shard.</param>
     /// <param name="to">A voting member.</param>
     /// <returns>True if that member now leads; false if it does not, or if this node was not the leader.</returns>
-    ValueTask<bool> HandOverAsync(ShardId shard, NodeId to);
+    ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to);
 }

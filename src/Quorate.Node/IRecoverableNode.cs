@@ -7,12 +7,12 @@ namespace Quorate.Node;
 public interface IRecoverableNode
 {
     /// <summary>Reports this member's replicas and the members that it can reach.</summary>
-    Task<RecoverySurvey> SurveyAsync();
+    Task<RecoveryReport> GetRecoveryReportAsync();
 
     /// <summary>Executes one step of a recovery plan.</summary>
     /// <returns>Null if it was accepted, or else the reason.</returns>
     Task<string?> RecoverAsync(RecoveryOrder order);
 
     /// <summary>True if this node has declared the member lost in a recovery.</summary>
-    bool HasGivenUp(NodeId member);
+    bool HasDeclaredLost(NodeId member);
 }

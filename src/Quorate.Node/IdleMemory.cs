@@ -31,7 +31,7 @@ internal sealed class IdleMemory : IDisposable
         // freed.
         if (ServerMemory.IsLow) { Libc.TrimHeap(); }
         TimeSpan cpuTime = Environment.CpuUsage.TotalTime;
-        IdleStep step = _schedule.Next(cpuTime, _node.Requests, _node.SleepReleases, _node.UnflushedBytes);
+        IdleStep step = _schedule.Next(cpuTime, _node.Requests, _node.QuiescentReleases, _node.UnflushedBytes);
         if (step == IdleStep.FreeBuffers) { _node.FreeBuffers(); }
         if (step != IdleStep.Collect) { return; }
         if (GC.GetTotalMemory(forceFullCollection: false) <= MaxHeapBytes)
@@ -39,6 +39,6 @@ internal sealed class IdleMemory : IDisposable
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         }
         Libc.TrimHeap();
-        _schedule.Collected();
+        _schedule.OnCollected();
     }
 }

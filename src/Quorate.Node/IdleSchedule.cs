@@ -18,7 +18,8 @@ internal sealed class IdleSchedule
 {
     private const long MinGrowthBytes = 16L * 1024 * 1024; // Growth of the resident memory since the last collection.
     private const long MinFlushedBytes = 4L * 1024 * 1024; // Flushed memtables. Their log entries are freed with them.
-    private const long ManyShards = 100; // Quiesced shards that have released their memory since the last collection.
+    // Quiesced shards that have released their memory since the last collection.
+    private const long MinReleasedShards = 100;
 
     // Per-second limits of an idle server. CPU time alone would miss a disk-bound load, and a follower gets no
     // requests, so its load shows only as memtable growth.
@@ -33,7 +34,7 @@ internal sealed class IdleSchedule
     private TimeSpan _cpuTime;
     private long _requests;
     private bool _isWriting;
-    private long _quietSeconds;
+    private long _idleSeconds;
     private long _releases; // How often quiesced shards have released their memory, as of the last check.
     private long _releasesAtCollection; // The same, as of the last collection.
     private long _unflushed;
@@ -57,24 +58,24 @@ internal sealed class IdleSchedule
         // If a flush has shrunk the memtables, this second's writes are unknown, so the previous value is kept.
         if (unflushed >= _unflushed) { _isWriting = unflushed - _unflushed > MaxWrittenBytes; }
         bool isBusy = _isWriting || requests - _requests > MaxRequests || cpuTime - _cpuTime > MaxCpuTime;
-        _quietSeconds = isBusy ? 0 : _quietSeconds + 1;
+        _idleSeconds = isBusy ? 0 : _idleSeconds + 1;
         _secondsWithoutWrites = unflushed == _unflushed ? _secondsWithoutWrites + 1 : 0;
-        bool haveShardsReleased = releases == _releases && releases >= _releasesAtCollection + ManyShards;
+        bool haveShardsReleased = releases == _releases && releases >= _releasesAtCollection + MinReleasedShards;
         (_cpuTime, _requests, _releases, _unflushed) = (cpuTime, requests, releases, unflushed);
         _peakUnflushed = Math.Max(_peakUnflushed, unflushed);
-        if (_quietSeconds == 0) { return IdleStep.None; }
+        if (_idleSeconds == 0) { return IdleStep.None; }
 
         // A flush frees memory, but the process does not shrink. A light write load also causes flushes and must not be
         // paused, so the collection waits until the writes have stopped.
         bool hasFlushed = _peakUnflushed - unflushed >= MinFlushedBytes;
-        if (_quietSeconds == 1) { return IdleStep.FreeBuffers; }
+        if (_idleSeconds == 1) { return IdleStep.FreeBuffers; }
         if (haveShardsReleased || (hasFlushed && _secondsWithoutWrites >= 2) || HasGrown()) { return IdleStep.Collect; }
         return hasFlushed && _secondsWithoutWrites == 1 ? IdleStep.FreeBuffers : IdleStep.None;
     }
 
     /// <summary>Records that the step <see cref="IdleStep.Collect"/> is done.</summary>
-    public void Collected() =>
+    public void OnCollected() =>
         (_residentAfterCollection, _releasesAtCollection, _peakUnflushed) = (_residentBytes(), _releases, _unflushed);
 
-    private bool HasGrown() => _quietSeconds == 2 && _residentBytes() >= _residentAfterCollection + MinGrowthBytes;
+    private bool HasGrown() => _idleSeconds == 2 && _residentBytes() >= _residentAfterCollection + MinGrowthBytes;
 }

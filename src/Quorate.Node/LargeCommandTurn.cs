@@ -7,7 +7,7 @@ namespace Quorate.Node;
 /// </summary>
 /// <remarks>The holder must not wait for a write, because that write may need the same lock.</remarks>
 /// <param name="gate">Admits one holder at a time. If it is null, there is no limit.</param>
-internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
+internal sealed class LargeCommandLock(SemaphoreSlim? gate)
 {
     private const long SmallHeapBytes = 1024 * 1024 * 1024;
 
@@ -16,10 +16,10 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
         GC.GetGCMemoryInfo().TotalAvailableMemoryBytes < SmallHeapBytes ? new(1, 1) : null;
 
     // Null unless this caller holds the lock or is queued for it. It completes when the lock is granted.
-    private Task? _claim;
+    private Task? _acquisition;
 
     /// <summary>Creates a handle on the process-wide lock. With a heap of 1 GiB or more, it never waits.</summary>
-    public LargeCommandTurn()
+    public LargeCommandLock()
         : this(HeapGate)
     {
     }
@@ -28,10 +28,10 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
     /// An optional semaphore for a group of callers. Only one caller of the group queues for the lock at a time, so the
     /// group cannot starve other callers.
     /// </summary>
-    public SemaphoreSlim? Line { get; init; }
+    public SemaphoreSlim? GroupGate { get; init; }
 
-    /// <summary>Creates a <see cref="Line"/>.</summary>
-    public static SemaphoreSlim NewLine() => new(1, 1);
+    /// <summary>Creates a <see cref="GroupGate"/>.</summary>
+    public static SemaphoreSlim NewGroupGate() => new(1, 1);
 
     /// <summary>
     /// Returns the semaphore for the event loops of one node. Even on a large heap, only one of them runs a large
@@ -40,31 +40,31 @@ internal sealed class LargeCommandTurn(SemaphoreSlim? gate)
     public static SemaphoreSlim NewGateForLoops() => HeapGate ?? new(1, 1);
 
     /// <summary>Acquires the lock if it is free. Otherwise the caller does not join the queue.</summary>
-    public bool TryTake()
+    public bool TryAcquire()
     {
-        if (_claim is null && gate?.Wait(0) == true) { _claim = Task.CompletedTask; }
-        return gate is null || _claim is { IsCompleted: true };
+        if (_acquisition is null && gate?.Wait(0) == true) { _acquisition = Task.CompletedTask; }
+        return gate is null || _acquisition is { IsCompleted: true };
     }
 
     /// <summary>
     /// Joins the queue, unless the caller is in it. The task completes when the caller holds the lock.
     /// </summary>
-    public Task Claim() => gate is null ? Task.CompletedTask : _claim ??= QueueAsync(gate);
+    public Task AcquireAsync() => gate is null ? Task.CompletedTask : _acquisition ??= WaitInQueueAsync(gate);
 
     /// <summary>Releases the lock. If the caller is still queued, it is released as soon as it is granted.</summary>
-    public void Return()
+    public void Release()
     {
-        if (_claim is not { } claim) { return; }
-        _claim = null;
-        _ = claim.ContinueWith(
+        if (_acquisition is not { } acquisition) { return; }
+        _acquisition = null;
+        _ = acquisition.ContinueWith(
             _ => gate!.Release(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
     }
 
-    private async Task QueueAsync(SemaphoreSlim turn)
+    private async Task WaitInQueueAsync(SemaphoreSlim semaphore)
     {
-        if (Line is not null) { await Line.WaitAsync().ConfigureAwait(false); }
-        await turn.WaitAsync().ConfigureAwait(false);
-        Line?.Release();
+        if (GroupGate is not null) { await GroupGate.WaitAsync().ConfigureAwait(false); }
+        await semaphore.WaitAsync().ConfigureAwait(false);
+        GroupGate?.Release();
     }
 }

@@ -8,17 +8,17 @@ namespace Quorate.Node;
 /// </summary>
 public class MemberClock : TimeProvider
 {
-    private static readonly long StampsPerMillisecond = Stopwatch.Frequency / 1000;
+    private static readonly long TicksPerMillisecond = Stopwatch.Frequency / 1000;
 
-    private long _skipped; // In milliseconds.
+    private long _skippedMilliseconds; // In milliseconds.
 
-    private protected MemberClock() => (Upkeep, Connections) = (new UpkeepTime(this), this);
+    private protected MemberClock() => (Coalescing, Connections) = (new CoalescingClock(this), this);
 
     /// <summary>The clock that never skips.</summary>
     public static MemberClock Real { get; } = new();
 
     /// <summary>The same clock for periodic background work, whose timers expire together.</summary>
-    public TimeProvider Upkeep { get; }
+    public TimeProvider Coalescing { get; }
 
     /// <summary>
     /// The clock that measures how long the other end of a connection has been silent. It differs from this clock only
@@ -30,30 +30,32 @@ public class MemberClock : TimeProvider
     public virtual long Milliseconds => Environment.TickCount64 + SkippedMilliseconds;
 
     /// <summary>How far a test has moved this clock ahead of real time.</summary>
-    public long SkippedMilliseconds => Volatile.Read(ref _skipped);
+    public long SkippedMilliseconds => Volatile.Read(ref _skippedMilliseconds);
 
     /// <summary>True from a test's time skip until every shard has applied an entry with the new time.</summary>
     internal bool IsSkipping { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <inheritdoc/>
     public override long GetTimestamp() =>
-        Stopwatch.GetTimestamp() + (SkippedMilliseconds * StampsPerMillisecond);
+        Stopwatch.GetTimestamp() + (SkippedMilliseconds * TicksPerMillisecond);
 
     /// <inheritdoc/>
     public override DateTimeOffset GetUtcNow() =>
         DateTimeOffset.UtcNow.AddTicks(SkippedMilliseconds * TimeSpan.TicksPerMillisecond);
 
     /// <summary>Returns a source that is cancelled after a time on this clock, or together with a token.</summary>
-    public CancellationTokenSource Limit(TimeSpan time, CancellationToken stop) => new LinkedLimit(time, this, stop);
+    public CancellationTokenSource CreateTimeout(
+        TimeSpan time, CancellationToken stop) => new LinkedTimeout(time, this, stop);
 
-    private protected void Advance(TimeSpan time) => Interlocked.Add(ref _skipped, (long)time.TotalMilliseconds);
+    private protected void Advance(
+        TimeSpan time) => Interlocked.Add(ref _skippedMilliseconds, (long)time.TotalMilliseconds);
 
-    private sealed class LinkedLimit : CancellationTokenSource
+    private sealed class LinkedTimeout : CancellationTokenSource
     {
         private readonly CancellationTokenRegistration _link;
 
-        public LinkedLimit(TimeSpan time, TimeProvider clock, CancellationToken stop)
-            : base(time, clock) => _link = stop.UnsafeRegister(static self => ((LinkedLimit)self!).Cancel(), this);
+        public LinkedTimeout(TimeSpan time, TimeProvider clock, CancellationToken stop)
+            : base(time, clock) => _link = stop.UnsafeRegister(static self => ((LinkedTimeout)self!).Cancel(), this);
 
         protected override void Dispose(bool disposing)
         {

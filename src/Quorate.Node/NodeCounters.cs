@@ -39,14 +39,14 @@ public sealed record LoopCounters(int Replicas, long Turns, TimeSpan CpuTime);
 /// <param name="SkippedTicks">Ticks that were skipped after a pause.</param>
 /// <param name="FreeBytes">The disk's free space at the last measurement; -1 if it is unknown.</param>
 /// <param name="DiskNearlyFull">True while commands are refused for lack of space.</param>
-/// <param name="MergeRate">
+/// <param name="CompactionRate">
 /// The bytes per second that compactions may write now; <see cref="long.MaxValue"/> if there is no limit.
 /// </param>
-/// <param name="MergesWaited">The total time that compactions have waited for that limit.</param>
+/// <param name="CompactionWaitTime">The total time that compactions have waited for that limit.</param>
 /// <param name="Peers">The counters of each link, ordered by peer.</param>
 public sealed record NodeCounters(
     LatencySummary Syncs, int SyncQueueBatches, long SyncQueueBytes, int InboxRequests, long InboxBytes, int JobsWaiting,
-    int JobsRunning, long LoopTurns, long SkippedTicks, long FreeBytes, bool DiskNearlyFull, long MergeRate, TimeSpan MergesWaited,
+    int JobsRunning, long LoopTurns, long SkippedTicks, long FreeBytes, bool DiskNearlyFull, long CompactionRate, TimeSpan CompactionWaitTime,
     IReadOnlyList<PeerCounters> Peers)
 {
     /// <summary>The CPU time of all event loops, estimated from a sample.</summary>

@@ -17,7 +17,7 @@ public sealed partial class NodeRuntime
     /// <param name="options">The node's settings.</param>
     /// <param name="log">Receives the node's log messages.</param>
     /// <param name="surroundings">Replacements for tests; null for the real machine.</param>
-    /// <param name="held">
+    /// <param name="directoryLock">
     /// The directory's lock, if the caller has already taken it. The node then owns it. If it is null, the node takes
     /// the lock.
     /// </param>
@@ -30,13 +30,14 @@ public sealed partial class NodeRuntime
     /// <exception cref="DiskException">A disk operation failed.</exception>
     /// <exception cref="IOException">The node cannot listen on the peer port.</exception>
     public static NodeRuntime Start(
-        NodeRuntimeOptions options, INodeLog log, NodeSurroundings? surroundings = null, DataDirectoryLock? held = null)
+        NodeRuntimeOptions options, INodeLog log, NodeEnvironment? surroundings = null,
+        DataDirectoryLock? directoryLock = null)
     {
         string[] problems = [.. options.Problems()];
         if (problems.Length > 0) { throw new ArgumentException(string.Join(Environment.NewLine, problems), nameof(options)); }
 
-        var node = new NodeRuntime(options, log, surroundings ?? new NodeSurroundings(), held);
-        node.Begin();
+        var node = new NodeRuntime(options, log, surroundings ?? new NodeEnvironment(), directoryLock);
+        node.StartThreads();
         return node;
     }
 
@@ -55,7 +56,7 @@ public sealed partial class NodeRuntime
     /// <inheritdoc/>
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
 
-    private void Begin()
+    private void StartThreads()
     {
         _loops.Prepare(_core, _network, _sync, _jobs);
         _space.Start(Supervisor, TimeSpan.FromSeconds(1));
@@ -68,7 +69,8 @@ public sealed partial class NodeRuntime
 
         _log.Write(
             LogSeverity.Info, "node-started", new("node", Node.ToString()), new("cluster", Cluster.ToString()),
-            new("peer-address", string.Join(',', _network.Locals)), new("data-directory", _options.DataDirectory));
+            new("peer-address", string.Join(',', _network.LocalEndPoints)),
+            new("data-directory", _options.DataDirectory));
         _sync.Start();
         _jobs.Start();
         _loops.Start();
@@ -122,24 +124,24 @@ public sealed partial class NodeRuntime
 
     private void StopThreads(bool isGraceful)
     {
-        long until = Environment.TickCount64 + (long)_options.StopTimeout.TotalMilliseconds;
+        long deadline = Environment.TickCount64 + (long)_options.StopTimeout.TotalMilliseconds;
         _space.Dispose();
         _limiter.Dispose();
         _loopChecks?.Dispose();
         _directoryChecks?.Dispose();
         _directory.Dispose();
         Supervisor.Dispose();
-        if (isGraceful) { _loops.System.Post(() => _loops.System.StopBy(until)); }
+        if (isGraceful) { _loops.System.Post(() => _loops.System.BeginStop(deadline)); }
         else { Abandon(); }
 
         // The loops get two seconds beyond their deadline before they count as hung.
-        bool loopEnded = _loops.Join(TimeLeft(until) + TimeSpan.FromSeconds(2));
+        bool loopEnded = _loops.Join(TimeLeft(deadline) + TimeSpan.FromSeconds(2));
         bool wasGraceful = loopEnded && !_loops.HasFailed;
         if (wasGraceful) { _network.Close(TimeSpan.FromSeconds(1)); }
         else { _network.Dispose(); }
 
-        bool threadsEnded = _jobs.Stop(TimeLeft(until) + TimeSpan.FromSeconds(1))
-            & _sync.Stop(TimeLeft(until) + TimeSpan.FromSeconds(1)) & loopEnded;
+        bool threadsEnded = _jobs.Stop(TimeLeft(deadline) + TimeSpan.FromSeconds(1))
+            & _sync.Stop(TimeLeft(deadline) + TimeSpan.FromSeconds(1)) & loopEnded;
         wasGraceful &= threadsEnded && !_loops.HasFailed; // The final fsync may have failed after the loops ended.
         if (wasGraceful)
         {
@@ -168,6 +170,6 @@ public sealed partial class NodeRuntime
         _loops.Halt();
     }
 
-    private static TimeSpan TimeLeft(long until) =>
-        TimeSpan.FromMilliseconds(Math.Max(0, until - Environment.TickCount64));
+    private static TimeSpan TimeLeft(long deadline) =>
+        TimeSpan.FromMilliseconds(Math.Max(0, deadline - Environment.TickCount64));
 }

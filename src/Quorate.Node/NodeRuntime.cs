@@ -14,12 +14,12 @@ using Quorate.Storage.Wal;
 namespace Quorate.Node;
 
 /// <summary>The node's dependencies on its machine. The defaults are the real ones, and tests replace them.</summary>
-public sealed record NodeSurroundings
+public sealed record NodeEnvironment
 {
     /// <summary>Creates the file system of a data directory. Default: <see cref="RealFileSystem"/>.</summary>
     public Func<string, IFileSystem>? Files { get; init; }
 
-    /// <summary>Measures the disk's free space. Default: <see cref="RealFileSystem.Space"/>.</summary>
+    /// <summary>Measures the disk's free space. Default: <see cref="RealFileSystem.GetDiskSpace"/>.</summary>
     public Func<DiskSpace>? Space { get; init; }
 
     /// <summary>The wall clock, which is this member's input to the <see cref="AgreedClock"/>.</summary>
@@ -42,7 +42,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 {
     private readonly NodeRuntimeOptions _options;
     private readonly INodeLog _log;
-    private readonly NodeSurroundings _surroundings;
+    private readonly NodeEnvironment _environment;
     private readonly LatencyCounter _syncLatency = new();
     private readonly RoundTrips _roundTrips = new();
     private readonly TaskCompletionSource<FatalError> _fatal = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -58,22 +58,22 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     private readonly SpaceMonitor _space;
     private readonly NodeHealth _health;
     private readonly DirectoryMonitor _directory;
-    private readonly LineLimiter _descriptorLines = new(TimeSpan.FromMinutes(1));
+    private readonly LineLimiter _descriptorLogLimiter = new(TimeSpan.FromMinutes(1));
     private IDisposable? _loopChecks;
     private IDisposable? _directoryChecks;
     private Task? _stopped;
     private int _isFailing;
     private volatile bool _isStopping;
 
-    private NodeRuntime(NodeRuntimeOptions options, INodeLog log, NodeSurroundings surroundings, DataDirectoryLock? held)
+    private NodeRuntime(NodeRuntimeOptions options, INodeLog log, NodeEnvironment surroundings, DataDirectoryLock? directoryLock)
     {
         _options = options;
         _log = log;
-        _surroundings = surroundings;
+        _environment = surroundings;
         Supervisor = new(log, surroundings.Time);
 
         var disk = new RealFileSystem(options.DataDirectory);
-        _lock = held ?? DataDirectoryLock.Take(disk.Root);
+        _lock = directoryLock ?? DataDirectoryLock.Acquire(disk.Root);
         try
         {
             _loops = new NodeLoops(options, log, surroundings, Fail);
@@ -85,7 +85,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
                 // `self` also identifies the run, but the peer handshake reveals it, so the session ID is a separate
                 // random number.
                 _core = NodeCore.Open(
-                    Unlock(surroundings.Files?.Invoke(disk.Root) ?? disk),
+                    ApplyEncryption(surroundings.Files?.Invoke(disk.Root) ?? disk),
                     WithDiskCallbacks(options.Node) with
                     {
                         RunInParallel = RunInParallel,
@@ -108,7 +108,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         _limiter = new JobRateLimiter(options.SyncTarget, _syncLatency, CompactionPressure);
         _sync = new SyncThread(_wal, new(options.Node), _syncLatency, _limiter, Persisted, Fail);
         _jobs = new JobThreads(options.JobThreads, _loops.JobDone, _limiter);
-        Func<DiskSpace> measure = surroundings.Space ?? (() => disk.Reserve.Refill(disk.Space(), options.ReserveBytes));
+        Func<DiskSpace> measure =
+            surroundings.Space ?? (() => disk.Reserve.Refill(disk.GetDiskSpace(), options.ReserveBytes));
         _space = new SpaceMonitor(
             options.ReserveBytes, measure, log, isNearlyFull => Post(core => core.DiskNearlyFull = isNearlyFull))
         {
@@ -116,16 +117,16 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         };
         _health = new NodeHealth(_core, _loops, _space, Supervisor, log);
         _directory = new DirectoryMonitor(disk.Root, _core, _wal, Fail);
-        disk.Reserve.Refused = _space.MeasureSoon;
+        disk.Reserve.OnDiskFull = _space.MeasureSoon;
         disk.WaitForDescriptor = WaitForDescriptor;
     }
 
-    private IFileSystem Unlock(IFileSystem files)
+    private IFileSystem ApplyEncryption(IFileSystem files)
     {
         DataKeys? keys = KeysFile.Open(files, _options.EncryptionKeys)
-            ?? (_surroundings.UsesThrowawayKey ? KeysFile.CreateThrowaway(files) : null);
-        HasThrowawayKey = _surroundings.UsesThrowawayKey && keys is { IsThrowaway: true };
-        if (keys is null or { IsThrowaway: true }) { return keys?.Unlock(files) ?? files; }
+            ?? (_environment.UsesThrowawayKey ? KeysFile.CreateThrowaway(files) : null);
+        HasThrowawayKey = _environment.UsesThrowawayKey && keys is { IsThrowaway: true };
+        if (keys is null or { IsThrowaway: true }) { return keys?.WrapFileSystem(files) ?? files; }
         var master = new LogField("master-key", _options.EncryptionKeys!.Current.ToString());
         _log.Write(LogSeverity.Info, "encryption-at-rest", master);
         if (keys.ReplacedMaster is { } old)
@@ -133,7 +134,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             _log.Write(LogSeverity.Info, "master-key-rotated", master, new LogField("replaced", MasterKey.Format(old)));
         }
 
-        return keys.Unlock(files);
+        return keys.WrapFileSystem(files);
     }
 
     // A busy log keeps about ten segments, which must not fill a small disk. A size that the operator has set is kept.
@@ -142,7 +143,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         const long MiB = 1024 * 1024;
         try
         {
-            long total = log.SegmentBytes == new WalOptions().SegmentBytes ? disk.Space().TotalBytes : 0;
+            long total = log.SegmentBytes == new WalOptions().SegmentBytes ? disk.GetDiskSpace().TotalBytes : 0;
             long bytes = Math.Min(log.SegmentBytes, Math.Max(1, total / 64 / MiB) * MiB);
             return total == 0 ? log : log with { SegmentBytes = (int)bytes };
         }
@@ -156,14 +157,14 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     // that as it does for a slow disk.
     private bool WaitForDescriptor(DiskException refusal)
     {
-        if (_descriptorLines.MayWrite("wait", out _))
+        if (_descriptorLogLimiter.MayWrite("wait", out _))
         {
             _log.Write(
                 LogSeverity.Error, "out-of-file-descriptors", new LogField("reason", refusal.Message),
                 new LogField("effect", "requests wait until files are closed or the limit of open files is raised"));
         }
 
-        DoorThread.WillWait();
+        DoorThread.BeforeBlocking();
         Thread.Sleep(10);
         return !_isStopping && !_loops.HasFailed;
     }
@@ -174,8 +175,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         DefersQuarantine = !Platform.RenamesOpenDirectories,
         HasSpaceForDefault = () => _space.HasSpaceForDefault,
         VolumeFiles = files => new GuardedFileSystem(files, bytes => _space.Admits(bytes), () => _space.AdmitsFile()),
-        Placement = node.Placement is { Space: null } placement
-            ? placement with { Space = () => (_space.TotalBytes, _space.UsableBytes) }
+        Placement = node.Placement is { DiskSpace: null } placement
+            ? placement with { DiskSpace = () => (_space.TotalBytes, _space.UsableBytes) }
             : node.Placement,
     };
 
@@ -211,22 +212,22 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         get
         {
             // The member's own clock has a finer resolution, so it is used while it is within 2 ms of the agreed time.
-            DateTimeOffset own = _surroundings.Clock.GetUtcNow();
-            return _core.Clock.At(Libc.MillisecondsSinceStart()) is { } agreed
-                && Math.Abs(own.ToUnixTimeMilliseconds() - agreed) > 2
+            DateTimeOffset localTime = _environment.Clock.GetUtcNow();
+            return _core.Clock.At(Libc.MillisecondsSinceBoot()) is { } agreed
+                && Math.Abs(localTime.ToUnixTimeMilliseconds() - agreed) > 2
                     ? DateTimeOffset.FromUnixTimeMilliseconds(agreed)
-                    : own;
+                    : localTime;
         }
     }
 
     /// <inheritdoc/>
-    public DateTimeOffset ReachedTime => DateTimeOffset.FromUnixTimeMilliseconds(_core.Clock.Reached);
+    public DateTimeOffset ReachedTime => DateTimeOffset.FromUnixTimeMilliseconds(_core.Clock.MajorityReachedTime);
 
     /// <inheritdoc/>
     public TimeSpan ClockOffset => TimeSpan.FromMilliseconds(_core.Clock.Offset);
 
     /// <inheritdoc/>
-    public MemberClock Time => _surroundings.Time;
+    public MemberClock Time => _environment.Time;
 
     /// <inheritdoc/>
     public Supervisor Supervisor { get; }
@@ -241,7 +242,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public void AddHealthCheck(Func<IEnumerable<HealthProblem>> check) => _health.DoorChecks.Enqueue(check);
 
     /// <summary>The address on which the node listens for peers.</summary>
-    public IPEndPoint PeerEndPoint => _network.Local;
+    public IPEndPoint PeerEndPoint => _network.LocalEndPoint;
 
     /// <summary>
     /// Completes if the node stops itself because of a failed write or fsync, corruption, or a bug. The process must
@@ -253,54 +254,55 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// Completes if a peer ignores this node because it knew the node with another data directory, as after a lost
     /// disk.
     /// </summary>
-    public Task Disowned => _loops.Disowned;
+    public Task DirectoryMismatch => _loops.DirectoryMismatch;
 
     /// <summary>
     /// Completes if a forced recovery from quorum loss has declared this member lost. The process must then exit.
     /// </summary>
-    public Task GivenUp => _loops.GivenUp;
+    public Task DeclaredLost => _loops.DeclaredLost;
 
-    /// <inheritdoc cref="NodeCore.GivenUpMembers"/>
-    public ImmutableSortedSet<NodeId> GivenUpMembers => _core.GivenUpMembers;
+    /// <inheritdoc cref="NodeCore.LostMembers"/>
+    public ImmutableSortedSet<NodeId> LostMembers => _core.LostMembers;
 
     /// <summary>True if this member has declared the other one lost in a recovery. Any thread.</summary>
-    public bool HasGivenUp(NodeId member) => _core.GivenUpMembers.Contains(member);
+    public bool HasDeclaredLost(NodeId member) => _core.LostMembers.Contains(member);
 
     /// <summary>
-    /// See <see cref="NodeCore.Survey"/>. A connected peer counts as reachable, even if it sends no Raft messages.
+    /// See <see cref="NodeCore.GetRecoveryReport"/>. A connected peer counts as reachable, even if it sends no Raft messages.
     /// </summary>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
-    public async Task<RecoverySurvey> SurveyAsync() =>
-        (await CallAsync(static core => core.Survey()).ConfigureAwait(false)).Hearing(ConnectedPeers());
+    public async Task<RecoveryReport> GetRecoveryReportAsync() =>
+        (await CallAsync(static core => core.GetRecoveryReport()).ConfigureAwait(false)).WithReachablePeers(
+            ConnectedPeers());
 
     /// <inheritdoc cref="NodeCore.Recover"/>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
     public Task<string?> RecoverAsync(RecoveryOrder order) => CallAsync(core => core.Recover(order));
 
-    /// <inheritdoc cref="NodeCore.LearnGivenUp"/>
+    /// <inheritdoc cref="NodeCore.LearnDeclaredLost"/>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
-    public Task LearnGivenUpAsync(NodeId by, ImmutableArray<NodeId> members) => CallSystemLoopAsync(core =>
+    public Task LearnDeclaredLostAsync(NodeId by, ImmutableArray<NodeId> members) => CallSystemLoopAsync(core =>
     {
-        core.LearnGivenUp(by, members);
+        core.LearnDeclaredLost(by, members);
         return true;
     });
 
-    /// <inheritdoc cref="NodeCore.Yield"/>
+    /// <inheritdoc cref="NodeCore.YieldToSurvivors"/>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
-    public Task YieldAsync(NodeId by, ImmutableArray<NodeId> members) => CallSystemLoopAsync(core =>
+    public Task YieldToTakeoverAsync(NodeId by, ImmutableArray<NodeId> members) => CallSystemLoopAsync(core =>
     {
-        core.Yield(by, members);
+        core.YieldToSurvivors(by, members);
         return true;
     });
 
-    /// <inheritdoc cref="NodeCore.IsHeldBack"/>
-    public bool IsHeldBack => _core.IsHeldBack;
+    /// <inheritdoc cref="NodeCore.IsCampaignBlocked"/>
+    public bool IsHeldBack => _core.IsCampaignBlocked;
 
-    /// <inheritdoc cref="NodeCore.AwaitsStandby"/>
-    public bool AwaitsStandby => _core.AwaitsStandby;
+    /// <inheritdoc cref="NodeCore.AwaitsTakeoverCheck"/>
+    public bool AwaitsStandby => _core.AwaitsTakeoverCheck;
 
     /// <inheritdoc/>
-    public string? HoldReason
+    public string? StandbyWaitReason
     {
         get => AwaitsStandby ? Volatile.Read(ref field) : null;
         set => Volatile.Write(ref field, value);
@@ -331,11 +333,11 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     }
 
     /// <inheritdoc/>
-    public Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
+    public Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? ProposalForwarder
     {
         set
         {
-            foreach (NodeLoop loop in _loops.All) { loop.Context.Elsewhere = value; }
+            foreach (NodeLoop loop in _loops.All) { loop.Context.ProposalForwarder = value; }
         }
     }
 
@@ -355,9 +357,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         PendingRead request = loop.Context.Reads.Take() ?? new PendingRead(loop.Context);
         request.Begin(shard, level, cancellationToken);
         RequestOutcome? refusal = loop.Inbox.PostRequest(
-            new(InboxKind.Read, request), shard, 0, out bool helps, DoorThread.TryDefer(loop));
+            new(InboxKind.Read, request), shard, 0, out bool runsInline, DoorThread.TryDeferWake(loop));
         if (refusal is { } outcome) { request.Refuse(outcome); }
-        if (helps) { loop.HelpSoon(); }
+        if (runsInline) { loop.RunInlineOrDefer(); }
         return request.Task;
     }
 
@@ -365,13 +367,14 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     IReadView? IReaderThread.Open(ShardId shard) => _core.OpenLocalView(shard);
 
     /// <inheritdoc/>
-    long IReaderThread.Milliseconds => Libc.MillisecondsSinceStart();
+    long IReaderThread.Milliseconds => Libc.MillisecondsSinceBoot();
 
     /// <inheritdoc/>
     public void Reclaim(ShardId shard) => Post(core => core.Reclaim(shard));
 
     /// <inheritdoc/>
-    public void Damaged(ShardId shard, CorruptFileException damage) => Post(core => core.Damaged(shard, damage));
+    public void ReportCorruption(
+        ShardId shard, CorruptFileException damage) => Post(core => core.ReportCorruption(shard, damage));
 
     /// <inheritdoc/>
     public ShardStatus? StatusOf(ShardId shard) => _loops.Statuses.GetValueOrDefault(shard);
@@ -381,19 +384,19 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         member == Node || (_network.Links.TryGetValue(member, out PeerLink? link) && link.Counts.IsConnected);
 
     /// <inheritdoc/>
-    public bool Shows(ShardId shard) => _core.Shows(shard);
+    public bool CanServe(ShardId shard) => _core.CanServe(shard);
 
     /// <inheritdoc/>
-    public AccessMark? AccessOf(ShardId shard) => _core.AccessOf(shard);
+    public AccessVersion? AccessMarkOf(ShardId shard) => _core.AccessOf(shard);
 
     /// <inheritdoc/>
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => _core.HoldersOf(shard);
+    public IReadOnlyList<NodeId> NodesHosting(ShardId shard) => _core.NodesHosting(shard);
 
     /// <inheritdoc/>
-    public bool IsAssigned(ShardId shard) => _core.Map.Wants(Node, shard);
+    public bool IsAssigned(ShardId shard) => _core.Map.ShouldHost(Node, shard);
 
     /// <inheritdoc/>
-    public int CopiesOf(ShardId shard) => _core.Map.Placements?.Find(shard)?.Copies ?? 0;
+    public int ReplicationFactorOf(ShardId shard) => _core.Map.Placements?.Find(shard)?.ReplicationFactor ?? 0;
 
     /// <inheritdoc/>
     public PlacementTable? PlacementMap => _core.Map.Placements;
@@ -412,7 +415,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     {
         try
         {
-            return (await CallSystemLoopAsync(static core => core.Placements()).ConfigureAwait(false))?.Current();
+            return (await CallSystemLoopAsync(static core => core.GetPlacementReport()).ConfigureAwait(
+                false))?.WithoutStaleLoad();
         }
         catch (OperationCanceledException)
         {
@@ -428,15 +432,15 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         ChangeMapAsync((core, completed) => core.AddVolume(seen, isCoded, IsConnectedTo, completed));
 
     /// <inheritdoc/>
-    public ValueTask<RequestOutcome> MoveAsync(PlacementChange.Move move) =>
+    public ValueTask<RequestOutcome> MoveReplicaAsync(PlacementChange.Move move) =>
         ChangeMapAsync((core, completed) => core.Move(move, completed));
 
     /// <inheritdoc/>
     public TimeSpan? StandbyLag => _core.StandbyLag;
 
     /// <inheritdoc/>
-    public ValueTask<RequestOutcome> SwitchAsync(NodeId standby) =>
-        ChangeMapAsync((core, completed) => core.Switch(standby, completed));
+    public ValueTask<RequestOutcome> BeginSwitchoverAsync(NodeId standby) =>
+        ChangeMapAsync((core, completed) => core.BeginSwitchover(standby, completed));
 
     /// <inheritdoc/>
     public ValueTask<RequestOutcome> ReplaceSiteAsync(ShardId site) =>
@@ -462,10 +466,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     }
 
     /// <inheritdoc/>
-    public ICallConnections? Calls => _network;
+    public ICallConnections? CallConnections => _network;
 
     /// <inheritdoc/>
-    public ICallConnections? BulkCalls => _network.Bulk;
+    public ICallConnections? BulkConnections => _network.Bulk;
 
     /// <inheritdoc/>
     public IDisposable Subscribe(ShardId shard, Action published) => _loops.Listeners.Add(shard, published);
@@ -474,7 +478,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public KeyspaceList Keyspaces => _core.Keyspaces;
 
     /// <inheritdoc/>
-    public ShardId ClusterShard => _core.Map.Keeper;
+    public ShardId ClusterShard => _core.Map.MapShard;
 
     /// <inheritdoc/>
     public bool IsCatchingUp
@@ -514,12 +518,12 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <summary>
     /// True if every request gets its timings, as tracing needs. By default, only slow and failed requests do.
     /// </summary>
-    public bool TimesAll
+    public bool TimesAllRequests
     {
-        get => _loops.System.Context.Times.TimesAll;
+        get => _loops.System.Context.Times.TimesAllRequests;
         set
         {
-            foreach (NodeLoop loop in _loops.All) { loop.Context.Times.TimesAll = value; }
+            foreach (NodeLoop loop in _loops.All) { loop.Context.Times.TimesAllRequests = value; }
         }
     }
 
@@ -528,15 +532,16 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// The entries. From the first call on, a busy shard remembers about the last half second.
     /// </param>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
-    public async Task<ImmutableArray<EntryMoments>> MomentsAsync(
+    public async Task<ImmutableArray<EntryTimestamps>> EntryTimestampsAsync(
         ImmutableArray<(ShardId Shard, LogIndex Entry)> entries)
     {
-        return [.. await Task.WhenAll(entries.Select(one => MomentsOf(one.Shard, one.Entry))).ConfigureAwait(false)];
+        return [.. await Task.WhenAll(entries.Select(item => TimestampsOf(item.Shard, item.Entry))).ConfigureAwait(
+            false)];
 
-        Task<EntryMoments> MomentsOf(ShardId shard, LogIndex entry)
+        Task<EntryTimestamps> TimestampsOf(ShardId shard, LogIndex entry)
         {
             NodeLoop loop = _loops.Of(shard) ?? _loops.System;
-            return loop.CallAsync(() => loop.Context.Times.MomentsOf(shard, entry));
+            return loop.CallAsync(() => loop.Context.Times.TimestampsOf(shard, entry));
         }
     }
 
@@ -559,10 +564,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public void RemovePeer(NodeId peer) => _network.RemovePeer(peer);
 
     /// <inheritdoc/>
-    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to)
+    public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to)
     {
-        var request = new PendingHandOver { Shard = shard, To = to };
-        return Post(core => core.HandOver(request)) ? new(request.Task) : new(false);
+        var request = new PendingLeaderTransfer { Shard = shard, To = to };
+        return Post(core => core.TransferAndPinLeadership(request)) ? new(request.Task) : new(false);
     }
 
     /// <summary>
@@ -580,7 +585,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public Task<(LogIndex Applied, ulong Hash)> HashAsync(ShardId shard) => CallAsync(core => core.HashOf(shard));
 
     /// <summary>How often quiesced shards have released their memory.</summary>
-    internal long SleepReleases => _core.Rested;
+    internal long QuiescentReleases => _core.IdleCloseCount;
 
     /// <summary>The proposals and reads that the loops have been given so far.</summary>
     internal long Requests => _loops.All.Sum(static loop => loop.Inbox.Requests);
@@ -589,10 +594,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     internal long UnflushedBytes => _core.UnflushedBytes;
 
     /// <summary>Makes the block cache leave this many bytes of its budget unused.</summary>
-    internal void YieldCache(long bytes) => _core.Cache.Yield(bytes);
+    internal void ShrinkCacheBy(long bytes) => _core.Cache.ShrinkBy(bytes);
 
     /// <summary>Makes an idle node release the buffers that it keeps for the next request.</summary>
-    internal void FreeBuffers() => Post(static core => core.Rest());
+    internal void FreeBuffers() => Post(static core => core.ReleaseBuffers());
 
     /// <summary>Returns a snapshot of the node's metrics.</summary>
     public NodeCounters Counters()
@@ -608,7 +613,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             _syncLatency.Read(), syncBatches, syncBytes, inboxes.Sum(static inbox => inbox.Requests),
             inboxes.Sum(static inbox => inbox.Bytes), waiting, running, loops.Sum(static loop => loop.Turns),
             _loops.All.Max(static loop => loop.SkippedTicks), _space.FreeBytes, _space.IsNearlyFull, _limiter.Rate,
-            _limiter.Waited,
+            _limiter.TotalWaitTime,
             [.. _network.Links.Values.Select(link =>
                 Counters(link.Peer, link.Counts) with { RoundTrips = _roundTrips.Sample(link.Peer, link.RoundTrip) })])
         {
@@ -636,20 +641,20 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
         // A command for a shard that is assigned to no loop is refused here. If it waited in the system loop's inbox,
         // the shard could be assigned to another loop meanwhile, and the client's next command could overtake it.
-        bool helps = false;
+        bool runsInline = false;
         RequestOutcome? refusal = owner is null ? (_isStopping ? RequestOutcome.Stopping : RequestOutcome.NoShard)
-            : ProposalBurst.TryHold(loop, request) ? null
+            : ProposalBatcher.TryBuffer(loop, request) ? null
             : loop.Inbox.PostRequest(
-                new(InboxKind.Proposal, request), shard, command.Length, out helps, DoorThread.TryDefer(loop));
+                new(InboxKind.Proposal, request), shard, command.Length, out runsInline, DoorThread.TryDeferWake(loop));
         if (refusal is { } outcome) { request.Refuse(outcome); }
-        if (helps) { loop.HelpSoon(); }
-        DoorThread.NoteProposal(loop, command.Length);
+        if (runsInline) { loop.RunInlineOrDefer(); }
+        DoorThread.CountProposal(loop, command.Length);
         return request.Task;
     }
 
     private void Persisted(List<LogBatch> batches)
     {
-        foreach (LogBatch batch in batches) { _space.NoteWritten(batch.Records.Bytes); }
+        foreach (LogBatch batch in batches) { _space.RecordLogWrite(batch.Records.Bytes); }
         _loops.Persisted(batches);
     }
 
@@ -662,7 +667,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             try
             {
                 LocalRead read = _core.ReadLocal(shard, level, this);
-                if (read.IsAging) { Renew(shard); }
+                if (read.NeedsRenewal) { RefreshReadIndex(shard); }
                 return new ReadResult(read.View is null ? RequestOutcome.NoShard : RequestOutcome.Done, read.View) { Served = read.Served };
             }
             catch (ObjectDisposedException)
@@ -676,7 +681,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     }
 
     // Starts a ReadIndex round in the background, so that later reads can still be served locally.
-    private void Renew(ShardId shard) => Post(core => core.Renew(shard));
+    private void RefreshReadIndex(ShardId shard) => Post(core => core.RenewReadProof(shard));
 
     // Runs an action on the system loop (loop 0). Returns false if that loop has ended.
     private bool Post(Action<NodeCore> action) =>
@@ -687,7 +692,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// </summary>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
     internal Task<T> CallAsync<T>(Func<NodeCore, T> function) =>
-        _loops.System.CallAsync(() => function(_core), needsControl: true);
+        _loops.System.CallAsync(() => function(_core), pausesOtherLoops: true);
 
     private Task<T> CallSystemLoopAsync<T>(Func<NodeCore, T> function) =>
         _loops.System.CallAsync(() => function(_core));

@@ -103,7 +103,7 @@ public sealed record NodeRuntimeOptions
             yield return $"stopTimeout is {StopTimeout}; it must be from 0 to 1 hour.";
         }
 
-        foreach (string problem in Node.Raft.Problems().Concat(Node.Wal.Problems()).Concat(Peer.Problems()).Concat(PeerProblems()))
+        foreach (string problem in Node.Raft.Validate().Concat(Node.Wal.Problems()).Concat(Peer.Problems()).Concat(PeerProblems()))
         {
             yield return problem;
         }

@@ -73,7 +73,7 @@ internal static class Platform
     public static bool HasProcFiles => UsesLinuxCalls;
 
     /// <summary>True if a port can be reserved by binding a socket to it, while another socket listens on it.</summary>
-    public static bool CanHoldPorts => UsesLinuxCalls;
+    public static bool CanReservePorts => UsesLinuxCalls;
 
     /// <summary>True if all of 127.0.0.0/8 can be bound. macOS has only 127.0.0.1.</summary>
     public static bool HasLoopbackRange => UsesLinuxCalls || IsWindows;
@@ -81,7 +81,7 @@ internal static class Platform
     /// <summary>True if a directory can be renamed while a file below it is open.</summary>
     public static bool RenamesOpenDirectories => !IsWindows && !Mode.IsPortable;
 
-    /// <summary>True if connections to a closed port need <see cref="FailFast"/>.</summary>
+    /// <summary>True if connections to a closed port need <see cref="DisableLoopbackSynRetries"/>.</summary>
     public static bool RetriesRefusedConnections => IsWindows || Mode.IsPortable;
 
     /// <summary>A directory whose files are in memory, or null.</summary>
@@ -91,7 +91,7 @@ internal static class Platform
     /// Makes a connection to a closed loopback port fail at once. By default, Windows tries again for about 2 s, which
     /// delays a failover. Connections to other hosts keep their retransmissions.
     /// </summary>
-    public static void FailFast(Socket socket, string host)
+    public static void DisableLoopbackSynRetries(Socket socket, string host)
     {
         const int InitialTimeout = unchecked((int)0x98000011); // SIO_TCP_INITIAL_RTO.
         if (!IsWindows) { return; }

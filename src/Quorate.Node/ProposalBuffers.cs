@@ -27,8 +27,8 @@ public sealed class ProposalBuffers
     // The node may still read the command, so it keeps that buffer and gives the caller a copy.
     internal void DetachCommand()
     {
-        ByteWriter left = Command;
-        Command = new ByteWriter(left.Length);
-        Command.Raw(left.Written);
+        ByteWriter detached = Command;
+        Command = new ByteWriter(detached.Length);
+        Command.Raw(detached.Written);
     }
 }

@@ -9,20 +9,20 @@ namespace Quorate.Node;
 /// all members.
 /// </summary>
 /// <param name="Entry">The log entry that held the command; zero if there is none or it is unknown.</param>
-/// <param name="Asked">When a protocol server submitted the request.</param>
-/// <param name="Taken">When the event loop took it from its inbox.</param>
-/// <param name="Logged">
+/// <param name="Submitted">When a protocol server submitted the request.</param>
+/// <param name="Dequeued">When the event loop took it from its inbox.</param>
+/// <param name="Appended">
 /// When this node appended its entry. A follower does so when it receives the entry from the leader.
 /// </param>
 /// <param name="Synced">
-/// When the entry was durable on this node's disk. It equals <paramref name="Logged"/> if the entry was committed
+/// When the entry was durable on this node's disk. It equals <paramref name="Appended"/> if the entry was committed
 /// before that.
 /// </param>
-/// <param name="Agreed">
+/// <param name="Committed">
 /// When this node learned that the entry was committed or, for a read, that the leader still led.
 /// </param>
 /// <param name="Done">When the request was applied and completed.</param>
-public sealed record RequestTimes(LogIndex Entry, long Asked, long Taken, long Logged, long Synced, long Agreed, long Done)
+public sealed record RequestTimes(LogIndex Entry, long Submitted, long Dequeued, long Appended, long Synced, long Committed, long Done)
 {
     /// <summary>The latency from which a request counts as slow: ten times the worst case on a good disk.</summary>
     public static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(100);
@@ -31,17 +31,17 @@ public sealed record RequestTimes(LogIndex Entry, long Asked, long Taken, long L
     internal static readonly long SlowTicks = (long)(Slow.TotalSeconds * Stopwatch.Frequency);
 
     /// <summary>The time in the loop's inbox.</summary>
-    public TimeSpan Queue => Stopwatch.GetElapsedTime(Asked, Taken);
+    public TimeSpan Queue => Stopwatch.GetElapsedTime(Submitted, Dequeued);
 
     /// <summary>The time until the entry was appended, including forwarding to the leader or waiting for one.</summary>
-    public TimeSpan Log => Stopwatch.GetElapsedTime(Taken, Logged);
+    public TimeSpan Log => Stopwatch.GetElapsedTime(Dequeued, Appended);
 
     /// <summary>The time for this node's write and fsync.</summary>
-    public TimeSpan Sync => Stopwatch.GetElapsedTime(Logged, Synced);
+    public TimeSpan Sync => Stopwatch.GetElapsedTime(Appended, Synced);
 
     /// <summary>The further time until a quorum had acknowledged the entry.</summary>
-    public TimeSpan Majority => Stopwatch.GetElapsedTime(Synced, Agreed);
+    public TimeSpan Majority => Stopwatch.GetElapsedTime(Synced, Committed);
 
     /// <summary>The time from the commit until the request was applied.</summary>
-    public TimeSpan Apply => Stopwatch.GetElapsedTime(Agreed, Done);
+    public TimeSpan Apply => Stopwatch.GetElapsedTime(Committed, Done);
 }

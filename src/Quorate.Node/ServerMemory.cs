@@ -24,10 +24,10 @@ internal static class ServerMemory
     public static bool IsLow => _trimAbove != long.MaxValue && Environment.WorkingSet > _trimAbove;
 
     /// <summary>The maximum bytes of one peer's frames that wait for the event loops.</summary>
-    public static int ForPeerFrames => (int)Math.Clamp(Available / 32, 64 * 1024 * 1024, 256 * 1024 * 1024);
+    public static int PeerFrameBudget => (int)Math.Clamp(Available / 32, 64 * 1024 * 1024, 256 * 1024 * 1024);
 
     /// <summary>Bytes for all memtables: an eighth of the memory, and at least what one busy shard needs.</summary>
-    public static long ForMemTables(EngineOptions engine) =>
+    public static long MemTableBudget(EngineOptions engine) =>
         Math.Max(Available / 8, (engine.MaxWaitingMemTables + 1L) * engine.MemTableBytes);
 
     /// <summary>Sets the heap limit, if the process runs in a container that needs one.</summary>
@@ -53,11 +53,11 @@ internal static class ServerMemory
 
     /// <summary>Returns the heap limit; null to keep the one that the runtime chose or was configured with.</summary>
     /// <param name="total">The memory of the container or the machine.</param>
-    /// <param name="allowed">The current heap limit. Outside a container, it is all of the memory.</param>
+    /// <param name="currentLimit">The current heap limit. Outside a container, it is all of the memory.</param>
     /// <param name="offHeapBytes">The maximum bytes that are allocated outside the heap.</param>
-    public static long? HeapBytes(long total, long allowed, long offHeapBytes)
+    public static long? HeapBytes(long total, long currentLimit, long offHeapBytes)
     {
-        long left = Math.Max(total / 2, total - offHeapBytes - OverheadBytes);
-        return allowed < total / 10 * 9 && left < allowed ? left : null;
+        long remaining = Math.Max(total / 2, total - offHeapBytes - OverheadBytes);
+        return currentLimit < total / 10 * 9 && remaining < currentLimit ? remaining : null;
     }
 }

@@ -14,7 +14,7 @@ internal static class ServerThreads
     /// </summary>
     public const int PerCore = 8;
 
-    private const int MinShared = 8; // For the sockets and the pool together, in addition to FixedThreads.
+    private const int MinSharedThreads = 8; // For the sockets and the pool together, in addition to FixedThreads.
     private const int MinJobs = 2;
     private const int MaxJobs = 8;
 
@@ -40,7 +40,7 @@ internal static class ServerThreads
     /// <summary>
     /// The maximum number of threads in one socket group, a pool of threads that serves client sockets.
     /// </summary>
-    public static int MaxAtSockets { get; private set; } = PerCore * Cores;
+    public static int MaxSocketThreads { get; private set; } = PerCore * Cores;
 
     /// <summary>
     /// True if the system allows a second such group, so that the keyspace <c>default</c> can have its own.
@@ -48,7 +48,7 @@ internal static class ServerThreads
     public static bool AllowsTwoSocketGroups { get; private set; } = true;
 
     // This is more than is normally useful, so that a hanging disk does not soon block the whole pool.
-    private static int MaxInPool => Math.Max(64, 2 * PerCore * Cores);
+    private static int MaxPoolThreads => Math.Max(64, 2 * PerCore * Cores);
 
     /// <summary>
     /// Tests how many threads the system allows, and sets the limits for the sockets and the thread pool. The runtime
@@ -58,23 +58,23 @@ internal static class ServerThreads
     /// <exception cref="IOException">The system allows too few threads to run a server.</exception>
     public static void Prepare(INodeLog log)
     {
-        int wanted = FixedThreads + (2 * MaxAtSockets) + MaxInPool;
-        int allowed = CountAllowed(wanted, static thread => thread.UnsafeStart());
-        (MaxAtSockets, int inPool) = Share(allowed);
+        int wanted = FixedThreads + (2 * MaxSocketThreads) + MaxPoolThreads;
+        int allowed = ProbeThreadLimit(wanted, static thread => thread.UnsafeStart());
+        (MaxSocketThreads, int poolThreads) = DivideThreads(allowed);
         AllowsTwoSocketGroups = allowed == wanted;
         if (allowed < wanted)
         {
             log.Write(
                 LogSeverity.Warning, "thread-limit", new LogField("allowed", allowed), new LogField("of-use", wanted),
-                new LogField("reason", $"requests may queue when many clients read from disk; {HowToAllowMore}"));
+                new LogField("reason", $"requests may queue when many clients read from disk; {RaiseLimitHint}"));
         }
 
         // Requests read from the disk on pool threads. With the default of one thread per core, a few such reads would
         // block all other requests.
         ThreadPool.GetMinThreads(out _, out int minIoThreads);
         ThreadPool.GetMaxThreads(out _, out int maxIoThreads);
-        ThreadPool.SetMinThreads(Math.Min(PerCore * Cores, inPool), minIoThreads);
-        ThreadPool.SetMaxThreads(inPool, maxIoThreads);
+        ThreadPool.SetMinThreads(Math.Min(PerCore * Cores, poolThreads), minIoThreads);
+        ThreadPool.SetMaxThreads(poolThreads, maxIoThreads);
     }
 
     /// <summary>
@@ -83,7 +83,7 @@ internal static class ServerThreads
     /// <param name="max">The maximum number of threads to start.</param>
     /// <param name="start">Starts a thread, or throws as <see cref="Thread.Start()"/> does.</param>
     /// <returns>The number of threads that started.</returns>
-    public static int CountAllowed(int max, Action<Thread> start)
+    public static int ProbeThreadLimit(int max, Action<Thread> start)
     {
         using var end = new ManualResetEventSlim();
         var started = new List<Thread>(max);
@@ -115,18 +115,18 @@ internal static class ServerThreads
 
     /// <summary>Divides the allowed threads between the sockets and the thread pool.</summary>
     /// <exception cref="IOException">Too few threads are allowed.</exception>
-    public static (int AtSockets, int InPool) Share(int allowed)
+    public static (int AtSockets, int InPool) DivideThreads(int allowed)
     {
         int left = allowed - FixedThreads;
-        if (left < MinShared)
+        if (left < MinSharedThreads)
         {
             throw new IOException(
-                $"the system allows only {allowed} more threads, and a server needs {FixedThreads + MinShared}; "
-                + $"{HowToAllowMore}");
+                $"the system allows only {allowed} more threads, and a server needs {FixedThreads + MinSharedThreads}; "
+                + $"{RaiseLimitHint}");
         }
-        int atSockets = Math.Min(PerCore * Cores, left / 3);
-        return (atSockets, Math.Min(MaxInPool, left - atSockets));
+        int socketThreads = Math.Min(PerCore * Cores, left / 3);
+        return (socketThreads, Math.Min(MaxPoolThreads, left - socketThreads));
     }
 
-    private const string HowToAllowMore = "raise pids.max of the container, TasksMax of the service or ulimit -u of the user";
+    private const string RaiseLimitHint = "raise pids.max of the container, TasksMax of the service or ulimit -u of the user";
 }

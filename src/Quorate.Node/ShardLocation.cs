@@ -21,7 +21,7 @@ public static class ShardLocation
     /// exist. While the member catches up after its start, its list of keyspaces may be incomplete. This then returns
     /// an invalid shard ID, so that the read fails.
     /// </summary>
-    public static ShardId ShardOfUnknown(this INodeClient node)
+    public static ShardId ShardForUnknownKeyspace(this INodeClient node)
     {
         ArgumentNullException.ThrowIfNull(node);
         return node.IsCatchingUp ? default : node.ClusterShard;
@@ -44,18 +44,18 @@ public static class ShardLocation
     }
 
     /// <summary>True if other members host the shard and this one does not, as far as it knows.</summary>
-    public static bool SeemsElsewhere(this INodeClient node, ShardId shard)
+    public static bool IsHostedRemotely(this INodeClient node, ShardId shard)
     {
         ArgumentNullException.ThrowIfNull(node);
-        return node.HoldersOf(shard) is { Count: > 0 } holders && !holders.Contains(node.Node);
+        return node.NodesHosting(shard) is { Count: > 0 } hosts && !hosts.Contains(node.Node);
     }
 
     /// <summary>True if this member has links to a quorum of the members that host the shard.</summary>
     public static bool ReachesQuorumOf(this INodeClient node, ShardId shard)
     {
         ArgumentNullException.ThrowIfNull(node);
-        IReadOnlyList<NodeId> holders = node.HoldersOf(shard);
-        return 2 * holders.Count(node.IsConnectedTo) > holders.Count;
+        IReadOnlyList<NodeId> hosts = node.NodesHosting(shard);
+        return 2 * hosts.Count(node.IsConnectedTo) > hosts.Count;
     }
 
     /// <summary>All Raft groups of the keyspace to which a shard belongs.</summary>
@@ -66,29 +66,29 @@ public static class ShardLocation
     }
 
     /// <summary>True if all members that hosted the shard have left the cluster.</summary>
-    public static bool IsVacant(this INodeClient node, ShardId shard)
+    public static bool HasLostAllHosts(this INodeClient node, ShardId shard)
     {
         ArgumentNullException.ThrowIfNull(node);
-        return node.StatusOf(node.ClusterShard) is { } cluster && node.HoldersOf(shard) is [_, ..] holders
-            && !cluster.Members.Any(member => holders.Contains(member.Node));
+        return node.StatusOf(node.ClusterShard) is { } cluster && node.NodesHosting(shard) is [_, ..] hosts
+            && !cluster.Members.Any(member => hosts.Contains(member.Node));
     }
 
     /// <summary>
-    /// True if <see cref="SeemsElsewhere"/> holds, and this member's current placement map does not assign the shard to
+    /// True if <see cref="IsHostedRemotely"/> holds, and this member's current placement map does not assign the shard to
     /// it.
     /// </summary>
-    public static bool BelongsElsewhere(this INodeClient node, ShardId shard) =>
-        node.SeemsElsewhere(shard) && !node.IsAssigned(shard);
+    public static bool IsPlacedRemotely(this INodeClient node, ShardId shard) =>
+        node.IsHostedRemotely(shard) && !node.IsAssigned(shard);
 
     /// <summary>
-    /// Checks <see cref="BelongsElsewhere"/> against a placement map at the given consistency level. A member that is
+    /// Checks <see cref="IsPlacedRemotely"/> against a placement map at the given consistency level. A member that is
     /// catching up sees old maps first, and a new member sees maps that do not list it.
     /// </summary>
     /// <returns>Null if the map cannot be read at that level.</returns>
-    public static async ValueTask<bool?> IsElsewhereAsync(this INodeClient node, ShardId shard, ReadLevel level, CancellationToken stop)
+    public static async ValueTask<bool?> ConfirmRemoteAsync(this INodeClient node, ShardId shard, ReadLevel level, CancellationToken stop)
     {
-        if (!node.BelongsElsewhere(shard)) { return false; }
+        if (!node.IsPlacedRemotely(shard)) { return false; }
         using IReadView? view = (await node.ReadAsync(node.ClusterShard, level, stop).ConfigureAwait(false)).View;
-        return view is null ? null : node.BelongsElsewhere(shard);
+        return view is null ? null : node.IsPlacedRemotely(shard);
     }
 }

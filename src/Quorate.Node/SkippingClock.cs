@@ -4,12 +4,12 @@ namespace Quorate.Node;
 internal class SkippingClock : MemberClock
 {
     private readonly Lock _gate = new();
-    private readonly HashSet<SkippingTimer> _waiting = [];
+    private readonly HashSet<SkippingTimer> _pendingTimers = [];
 
     /// <summary>The number of timers that have not fired yet.</summary>
     public int WaitingTimers
     {
-        get { lock (_gate) { return _waiting.Count; } }
+        get { lock (_gate) { return _pendingTimers.Count; } }
     }
 
     private TimeSpan Now => GetElapsedTime(0);
@@ -44,7 +44,7 @@ internal class SkippingClock : MemberClock
         lock (_gate)
         {
             Advance(time);
-            foreach (SkippingTimer timer in _waiting) { timer.Arm(); }
+            foreach (SkippingTimer timer in _pendingTimers) { timer.Arm(); }
         }
     }
 
@@ -71,7 +71,7 @@ internal class SkippingClock : MemberClock
 
             void Fire(object? argument)
             {
-                if (TakeIfDue()) { callback(argument); }
+                if (TryConsumeDue()) { callback(argument); }
             }
         }
 
@@ -81,8 +81,8 @@ internal class SkippingClock : MemberClock
             {
                 if (_isDisposed) { return false; }
                 (_due, _period) = (_clock.Now + dueTime, period);
-                if (dueTime == Timeout.InfiniteTimeSpan) { _clock._waiting.Remove(this); }
-                else { _clock._waiting.Add(this); }
+                if (dueTime == Timeout.InfiniteTimeSpan) { _clock._pendingTimers.Remove(this); }
+                else { _clock._pendingTimers.Add(this); }
                 return _real.Change(dueTime, Timeout.InfiniteTimeSpan);
             }
         }
@@ -94,22 +94,22 @@ internal class SkippingClock : MemberClock
 
         public void Dispose()
         {
-            Forget();
+            Unregister();
             _real.Dispose();
         }
 
         public ValueTask DisposeAsync()
         {
-            Forget();
+            Unregister();
             return _real.DisposeAsync();
         }
 
         // A skip can arm a timer that is about to fire, so the real timer may fire twice for one due time.
-        private bool TakeIfDue()
+        private bool TryConsumeDue()
         {
             lock (_clock._gate)
             {
-                if (!_clock._waiting.Contains(this)) { return false; }
+                if (!_clock._pendingTimers.Contains(this)) { return false; }
                 bool isDue = _due <= _clock.Now;
                 if (isDue) { Change(_period > TimeSpan.Zero ? _period : Timeout.InfiniteTimeSpan, _period); }
                 else { Arm(); }
@@ -117,12 +117,12 @@ internal class SkippingClock : MemberClock
             }
         }
 
-        private void Forget()
+        private void Unregister()
         {
             lock (_clock._gate)
             {
                 _isDisposed = true;
-                _clock._waiting.Remove(this);
+                _clock._pendingTimers.Remove(this);
             }
         }
     }

@@ -86,7 +86,7 @@ public enum JointTransition : byte
 
     /// <summary>
     /// No joint consensus: the steps name all voters, and every other member becomes a learner. Only
-    /// <see cref="RaftCore.Force"/> appends such a change.
+    /// <see cref="RaftCore.ForceMembership"/> appends such a change.
     /// </summary>
     Forced = 3,
 }

@@ -40,7 +40,7 @@ internal sealed class PersistQueue
     }
 
     /// <summary>Limits all records to <paramref name="index"/>, after the log was truncated there.</summary>
-    public void CutAfter(LogIndex index)
+    public void TruncateAfter(LogIndex index)
     {
         for (int i = 0; i < _records.Count; i++)
         {

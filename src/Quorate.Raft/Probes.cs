@@ -8,13 +8,13 @@ internal static class Probes
     public static readonly CodeProbe Truncated = new("raft: entries that conflict with the leader's are dropped");
     public static readonly CodeProbe PendingWriteTruncated =
         new("raft: a write on its way loses entries to a truncation");
-    public static readonly CodeProbe SkipsTerms = new("raft: a refusal skips whole terms");
-    public static readonly CodeProbe OldTermCounted = new("raft: a majority holds an entry of an older term, which must not count");
-    public static readonly CodeProbe LogBehind = new("raft: a vote is refused for a log that is behind");
+    public static readonly CodeProbe RejectionSkipsTerms = new("raft: a refusal skips whole terms");
+    public static readonly CodeProbe QuorumOnOldTermEntry = new("raft: a majority holds an entry of an older term, which must not count");
+    public static readonly CodeProbe VoteRejectedForStaleLog = new("raft: a vote is refused for a log that is behind");
     public static readonly CodeProbe VoteWithheld = new("raft: a vote is withheld while a leader lives");
     public static readonly CodeProbe NonMemberAnswered = new("raft: a stranger that asks for votes is told what is committed");
     public static readonly CodeProbe RemovedVoterAsked = new("raft: a removed replica is asked for its vote");
-    public static readonly CodeProbe LearnsFromVote = new("raft: a candidate learns of commits from a vote");
+    public static readonly CodeProbe CommitLearnedFromVote = new("raft: a candidate learns of commits from a vote");
     public static readonly CodeProbe OutdatedMembership = new("raft: a candidate finds that it asked an outdated membership");
     public static readonly CodeProbe StaleLeader = new("raft: a leader of the past is told");
     public static readonly CodeProbe NoQuorum = new("raft: a leader steps down because it hears no majority");

@@ -60,7 +60,7 @@ internal sealed class Inflights(int maxMessages, long maxBytes)
 }
 
 /// <summary>The leader's replication state for one replica. The leader has one for itself too.</summary>
-/// <remarks>Invariant: <see cref="Counted"/> &lt;= <see cref="Match"/> &lt; <see cref="Next"/>.</remarks>
+/// <remarks>Invariant: <see cref="QuorumMatch"/> &lt;= <see cref="Match"/> &lt; <see cref="Next"/>.</remarks>
 internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
 {
     private readonly Inflights _inflights = new(options.MaxInflightMessages, options.MaxInflightBytes);
@@ -75,9 +75,9 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// <summary>
     /// The last index at which the replica counts toward a quorum. It lags <see cref="Match"/> only if the replica has
     /// acknowledged entries while it was still checking for lost entries after a restart. It does so with a
-    /// <see cref="HoldsUncounted"/> message.
+    /// <see cref="NonQuorumAck"/> message.
     /// </summary>
-    public LogIndex Counted { get; private set; }
+    public LogIndex QuorumMatch { get; private set; }
 
     /// <summary>
     /// The last index that the replica is known to store durably (matchIndex in the paper). It decreases only if a
@@ -132,7 +132,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// True if the leader should start a snapshot transfer. Snapshots are expensive, so this is false while the
     /// follower is inactive, and while the leader awaits a response after a probe or an earlier transfer.
     /// </summary>
-    public bool WantsSnapshot(RaftLog log) =>
+    public bool ShouldSendSnapshot(RaftLog log) =>
         IsActive && NeedsSnapshot(log) && State switch
         {
             ProgressState.Probe => !_probeSent,
@@ -147,7 +147,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     public bool NeedsSnapshot(RaftLog log) => _lacksMembership || Next.Previous < log.Compacted.Index;
 
     /// <summary>Records that the leader sent an append that starts at <see cref="Next"/>.</summary>
-    public void Sent(int entries, long bytes, LogIndex commit)
+    public void OnAppendSent(int entries, long bytes, LogIndex commit)
     {
         NeedsExtraAppend = false;
         if (State == ProgressState.Probe)
@@ -164,18 +164,18 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     }
 
     /// <summary>
-    /// Records an acknowledgement. Returns true if <see cref="Match"/> or <see cref="Counted"/> advanced.
+    /// Records an acknowledgement. Returns true if <see cref="Match"/> or <see cref="QuorumMatch"/> advanced.
     /// </summary>
     /// <param name="index">The last index that the replica stores durably.</param>
-    /// <param name="counts">
+    /// <param name="countsForQuorum">
     /// False if the replica is still checking for lost entries after a restart, and must not count toward a quorum.
     /// </param>
-    public bool Accept(LogIndex index, bool counts)
+    public bool Accept(LogIndex index, bool countsForQuorum)
     {
         Next = LogIndex.Max(Next, index.Next);
-        bool countedAdvanced = counts && index > Counted;
-        if (countedAdvanced) { Counted = index; }
-        if (index <= Match) { return countedAdvanced; }
+        bool quorumMatchAdvanced = countsForQuorum && index > QuorumMatch;
+        if (quorumMatchAdvanced) { QuorumMatch = index; }
+        if (index <= Match) { return quorumMatchAdvanced; }
         Match = index;
         CheckIndexes();
         _probeSent = false;
@@ -193,11 +193,11 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
         if (_recallId != 0 && rejected <= Match && State != ProgressState.Snapshot)
         {
             Probes.AcknowledgedEntriesLost.Hit();
-            Counted = LogIndex.Zero;
+            QuorumMatch = LogIndex.Zero;
             Match = LogIndex.Zero; // The hint is not verified yet, so it must not count as a match.
             Next = LogIndex.Max(Match.Next, LogIndex.Min(rejected, hint.Next));
             _lacksMembership = rejected == LogIndex.Zero;
-            Enter(ProgressState.Probe);
+            ResetState(ProgressState.Probe);
             return true;
         }
 
@@ -236,11 +236,11 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// Handles a heartbeat response. The follower is reachable, so the leader repeats an unanswered probe. If the
     /// follower is behind, an append or its acknowledgement may have been lost, so the leader sends another append.
     /// </summary>
-    public void HeartbeatAnswered(LogIndex last)
+    public void OnHeartbeatReply(LogIndex last)
     {
         IsActive = true;
         _probeSent = false;
-        if (State == ProgressState.Replicate && Counted < last) { NeedsExtraAppend = true; }
+        if (State == ProgressState.Replicate && QuorumMatch < last) { NeedsExtraAppend = true; }
     }
 
     /// <summary>Enters the probe state, which searches for the last matching entry one message at a time.</summary>
@@ -248,7 +248,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     public void BecomeProbe(bool pause)
     {
         Next = State == ProgressState.Snapshot ? LogIndex.Max(Match, _pendingSnapshot).Next : Match.Next;
-        Enter(ProgressState.Probe);
+        ResetState(ProgressState.Probe);
         _probeSent = pause;
     }
 
@@ -257,7 +257,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// may have lost entries that it acknowledged, so the leader stops streaming and probes it again.
     /// </summary>
     /// <param name="recallId">The id in the request. A repeated id has no effect.</param>
-    public void Restarted(ulong recallId)
+    public void OnRestart(ulong recallId)
     {
         if (_recallId == recallId) { return; }
         _recallId = recallId;
@@ -268,13 +268,13 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     public void BecomeReplicate()
     {
         Next = Match.Next;
-        Enter(ProgressState.Replicate);
+        ResetState(ProgressState.Replicate);
     }
 
     /// <summary>Enters the snapshot state, which pauses replication during the transfer.</summary>
     public void BecomeSnapshot(LogIndex snapshot)
     {
-        Enter(ProgressState.Snapshot);
+        ResetState(ProgressState.Snapshot);
         _pendingSnapshot = snapshot;
     }
 
@@ -282,18 +282,18 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     /// Records that the follower received the snapshot, and with it the membership. If it still lacks the membership,
     /// it rejects the next probe.
     /// </summary>
-    public void SnapshotArrived() => _lacksMembership = false;
+    public void OnSnapshotDelivered() => _lacksMembership = false;
 
     /// <summary>Records that the transfer failed, so that probing resumes after <see cref="Match"/>.</summary>
-    public void SnapshotFailed() => _pendingSnapshot = LogIndex.Zero;
+    public void OnSnapshotFailed() => _pendingSnapshot = LogIndex.Zero;
 
     /// <summary>Returns a copy of this state for <see cref="RaftStatus"/>.</summary>
-    public FollowerProgress View() => new(Id, Match, Next, State, InflightMessages, IsPaused, _inflights.Bytes);
+    public FollowerProgress ToStatus() => new(Id, Match, Next, State, InflightMessages, IsPaused, _inflights.Bytes);
 
     private void CheckIndexes() => Invariant.Holds(
-        Counted <= Match && Match < Next, $"replica {Id} has counted {Counted}, match {Match}, next {Next}");
+        QuorumMatch <= Match && Match < Next, $"replica {Id} has counted {QuorumMatch}, match {Match}, next {Next}");
 
-    private void Enter(ProgressState state)
+    private void ResetState(ProgressState state)
     {
         CheckIndexes();
         State = state;

@@ -13,9 +13,9 @@ public sealed partial class RaftCore
     private bool _isPinned;
 
     /// <summary>
-    /// While true, the replica starts no election except through <see cref="Force"/>. It still votes and follows.
+    /// While true, the replica starts no election except through <see cref="ForceMembership"/>. It still votes and follows.
     /// </summary>
-    public bool IsHeldBack { get; set; }
+    public bool IsCampaignDisabled { get; set; }
 
     /// <summary>
     /// Starts an election now, as an election timeout would. Does nothing if the replica is the leader or may not
@@ -84,15 +84,15 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// True if this replica may start an election. It must be a voter, and <see cref="IsHeldBack"/> must be false. A
+    /// True if this replica may start an election. It must be a voter, and <see cref="IsCampaignDisabled"/> must be false. A
     /// received snapshot must be durable, because a crash could lose it. Committed membership changes, and any change
-    /// from <see cref="Force"/>, must be applied, or the replica would count an outdated quorum. After a restart, it
+    /// from <see cref="ForceMembership"/>, must be applied, or the replica would count an outdated quorum. After a restart, it
     /// must have finished asking the other voters what its disk may have lost (the recall). Its log must also reach the
     /// most up-to-date position that they reported (the vote floor). See Recall.md.
     /// </summary>
     private bool MayCampaign =>
         _membership.IsVoter(_id) && _log.Durable >= _log.Compacted.Index && !HasUnappliedMembership &&
-        !IsRecalling && IsAtLeast(_log.Last, _voteFloor) && !IsHeldBack && !HoldsForcedAfter(_applied);
+        !IsRecalling && IsAsUpToDate(_log.Last, _voteFloor) && !IsCampaignDisabled && !HasForcedChangeAfter(_applied);
 
     /// <summary>
     /// True if CheckQuorum is enabled, and this replica is the leader or has heard from it within the minimum election
@@ -100,13 +100,14 @@ public sealed partial class RaftCore
     /// term, except in a leadership transfer or a forced election. A disruptive server thus cannot depose the leader
     /// (thesis, 4.2.3).
     /// </summary>
-    private bool IsVoteWithheld => _options.CheckQuorum && !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
+    private bool IsInLeaderLease =>
+        _options.CheckQuorum && !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
 
     private void BecomePreCandidate()
     {
         Reset(_term); // A pre-vote changes neither the term nor the vote.
         _role = Role.PreCandidate;
-        AskForVotes(_term.Next, isPreVote: true, isTransfer: false);
+        RequestVotes(_term.Next, isPreVote: true, isTransfer: false);
         _votes[_id] = true;
         DecideElection();
     }
@@ -120,10 +121,10 @@ public sealed partial class RaftCore
         _vote = _id;
 
         // The candidate counts its own vote only once it is durable. See Persisted.
-        AskForVotes(_term, isPreVote: false, isTransfer);
+        RequestVotes(_term, isPreVote: false, isTransfer);
     }
 
-    private void AskForVotes(Term term, bool isPreVote, bool isTransfer)
+    private void RequestVotes(Term term, bool isPreVote, bool isTransfer)
     {
         foreach (ReplicaId to in _membership.All)
         {
@@ -145,12 +146,12 @@ public sealed partial class RaftCore
     /// Handles <see cref="TimeoutNow"/>. The election skips the pre-vote, and voters consider it although they have a
     /// leader (thesis, 3.10 and 4.2.3).
     /// </summary>
-    private void CampaignForTransfer(bool pins)
+    private void CampaignForTransfer(bool pinsLeader)
     {
         if (!MayCampaign) { return; }
         Probes.TransferCampaign.Hit();
         BecomeCandidate(isTransfer: true);
-        (_isPinned, _successor) = (pins, _id);
+        (_isPinned, _successor) = (pinsLeader, _id);
     }
 
     /// <summary>
@@ -159,14 +160,14 @@ public sealed partial class RaftCore
     /// </summary>
     private void HandleVoteRequest(RequestVote request)
     {
-        bool free = _vote == request.From || (_vote.IsNone && _leader.IsNone) || (request.IsPreVote && request.Term > _term);
-        bool upToDate = IsUpToDate(request.Last) && IsAtLeast(request.Last, _voteFloor);
-        bool granted = free && upToDate;
-        if (free && !upToDate) { Probes.LogBehind.Hit(); }
+        bool canVote = _vote == request.From || (_vote.IsNone && _leader.IsNone) || (request.IsPreVote && request.Term > _term);
+        bool upToDate = IsUpToDate(request.Last) && IsAsUpToDate(request.Last, _voteFloor);
+        bool granted = canVote && upToDate;
+        if (canVote && !upToDate) { Probes.VoteRejectedForStaleLog.Hit(); }
         if (request.IsPreVote)
         {
             MessageHeader header = HeaderTo(request.From);
-            Send(new RequestVoteReply(granted ? header with { Term = request.Term } : header, true, granted, Committed));
+            Send(new RequestVoteReply(granted ? header with { Term = request.Term } : header, true, granted, CommitPosition));
             return;
         }
 
@@ -181,19 +182,19 @@ public sealed partial class RaftCore
             _electionElapsed = 0;
         }
 
-        SendAfterPersist(new RequestVoteReply(HeaderTo(request.From), false, granted, Committed));
+        SendAfterPersist(new RequestVoteReply(HeaderTo(request.From), false, granted, CommitPosition));
     }
 
-    private LogPosition Committed => new(_commit, _log.TermAt(_commit) ?? throw Invariant.Unreachable(_commit));
+    private LogPosition CommitPosition => new(_commit, _log.TermAt(_commit) ?? throw Invariant.Unreachable(_commit));
 
     /// <summary>
     /// True if a log that ends at <paramref name="other"/> is at least as up to date as this replica's: its last term
     /// is higher, or equal with at least the same length (Raft paper, 5.4.1).
     /// </summary>
-    private bool IsUpToDate(LogPosition other) => IsAtLeast(other, _log.Last);
+    private bool IsUpToDate(LogPosition other) => IsAsUpToDate(other, _log.Last);
 
-    private static bool IsAtLeast(LogPosition one, LogPosition other) =>
-        one.Term > other.Term || (one.Term == other.Term && one.Index >= other.Index);
+    private static bool IsAsUpToDate(LogPosition position, LogPosition other) =>
+        position.Term > other.Term || (position.Term == other.Term && position.Index >= other.Index);
 
     private void HandleVoteReply(RequestVoteReply reply)
     {
@@ -204,7 +205,7 @@ public sealed partial class RaftCore
         if (!isForThisCampaign || reply.Term != expected) { return; }
         if (reply.Committed.Index > _commit && _log.Matches(reply.Committed))
         {
-            Probes.LearnsFromVote.Hit();
+            Probes.CommitLearnedFromVote.Hit();
             CommitTo(reply.Committed.Index);
         }
 
@@ -223,8 +224,8 @@ public sealed partial class RaftCore
     private void DecideElection()
     {
         VoteResult result = _forced is { } forced
-            ? Quorum.Unanimous(forced.Electorate, _voteOf)
-            : Quorum.Votes(_membership, _voteOf);
+            ? Quorum.TallyUnanimous(forced.Electorate, _voteOf)
+            : Quorum.Tally(_membership, _voteOf);
         if (result == VoteResult.Lost)
         {
             // The term stays the same, because another candidate may still win it.
@@ -259,7 +260,7 @@ public sealed partial class RaftCore
 
         // A no-op entry of the new term. Committing it also commits all earlier entries (Raft paper, 5.4.2 and section
         // 8).
-        AppendOwn(EntryKind.Empty, default);
+        AppendAsLeader(EntryKind.Empty, default);
         if (forced is not null) { AppendMembership(forced.Payload); }
     }
 
@@ -294,16 +295,16 @@ public sealed partial class RaftCore
     /// </summary>
     private bool CheckQuorumActive()
     {
-        bool heard = Reached(id => id == _id || Peer(id) is { IsActive: true } ? 1UL : 0UL) > 0;
+        bool hasQuorum = QuorumValue(id => id == _id || Peer(id) is { IsActive: true } ? 1UL : 0UL) > 0;
         foreach (Progress peer in _peers) { peer.IsActive = false; }
-        return heard;
+        return hasQuorum;
     }
 
     private void FinishTransferIfCaughtUp(Progress peer)
     {
         if (peer.Id == _transferee && peer.Match == _log.LastIndex)
         {
-            Send(new TimeoutNow(HeaderTo(peer.Id)) { Pins = peer.Id == _pinnedTransferee });
+            Send(new TimeoutNow(HeaderTo(peer.Id)) { PinsLeader = peer.Id == _pinnedTransferee });
         }
     }
 }

@@ -14,11 +14,11 @@ public sealed partial class RaftCore
     private LogIndex _pendingMembership;
     private ForcedChange? _forced; // Set from ForceMembership until its entry is applied or the attempt fails.
 
-    /// <summary>True from <see cref="Force"/> until its change is applied or the attempt has failed.</summary>
+    /// <summary>True from <see cref="ForceMembership"/> until its change is applied or the attempt has failed.</summary>
     public bool IsForcing => _forced is not null;
 
     /// <summary>True if the log holds a forced change that is not known to be committed.</summary>
-    public bool HasUncommittedForce => HoldsForcedAfter(_commit);
+    public bool HasUncommittedForcedChange => HasForcedChangeAfter(_commit);
 
     /// <summary>
     /// Replaces the voters of a group that has permanently lost its quorum. This replica campaigns, then commits its
@@ -30,7 +30,7 @@ public sealed partial class RaftCore
     /// <param name="voters">The new voters, a subset of the electorate.</param>
     /// <param name="context">See <see cref="MembershipChange.Context"/>.</param>
     /// <returns>False if this replica has already reached that term, or cannot campaign yet.</returns>
-    public bool Force(
+    public bool ForceMembership(
         Term term, ImmutableArray<ReplicaId> electorate, ImmutableArray<ReplicaId> voters, ReadOnlyMemory<byte> context)
     {
         bool isValid = electorate.Contains(_id) && !voters.IsEmpty && voters.All(electorate.Contains);
@@ -59,8 +59,8 @@ public sealed partial class RaftCore
     {
         Invariant.Holds(_role == Role.Follower && !HasReady, $"{_id} drops entries while it is busy");
         _log.TruncateAfter(_applied);
-        _persists.CutAfter(_applied);
-        _commit = _maxSeenCommit = _handedOut = _applied;
+        _pendingWrites.TruncateAfter(_applied);
+        _commit = _maxSeenCommit = _applying = _applied;
         _savedHardState = CurrentHardState;
         return _applied > _log.Compacted.Index ? _log.At(_applied) : null;
     }
@@ -81,7 +81,7 @@ public sealed partial class RaftCore
         }
     }
 
-    private bool HoldsForcedAfter(LogIndex after)
+    private bool HasForcedChangeAfter(LogIndex after)
     {
         for (LogIndex index = LogIndex.Max(after.Next, _log.FirstIndex); index <= _log.LastIndex; index = index.Next)
         {
@@ -92,8 +92,8 @@ public sealed partial class RaftCore
     }
 
     // Returns the highest value that a quorum has reached. A forced change needs the whole electorate instead.
-    private ulong Reached(Func<ReplicaId, ulong> reached) =>
-        _forced is { } forced ? forced.Electorate.Min(reached) : Quorum.Reached(_membership, reached);
+    private ulong QuorumValue(Func<ReplicaId, ulong> valueOf) =>
+        _forced is { } forced ? forced.Electorate.Min(valueOf) : Quorum.QuorumValue(_membership, valueOf);
 
     /// <summary>Proposes a membership change. Only the leader accepts it.</summary>
     /// <param name="change">The change. The caller must not modify its context afterwards.</param>
@@ -105,7 +105,7 @@ public sealed partial class RaftCore
         ProposeOutcome outcome = CheckProposal(payload.Length);
         if (outcome != ProposeOutcome.Appended) { return outcome; }
         if (change.Transition == JointTransition.Forced) { return ProposeOutcome.MembershipRefused; }
-        if (!MayChangeMembership || MembershipRules.Apply(_membership, change, out _) is not null)
+        if (!IsMembershipChangeSafe || MembershipRules.Apply(_membership, change, out _) is not null)
         {
             return ProposeOutcome.MembershipRefused;
         }
@@ -119,20 +119,20 @@ public sealed partial class RaftCore
     /// condition, two leaders could commit changes with quorums that do not overlap (Ongaro's correction to
     /// single-server changes, raft-dev, July 2015).
     /// </summary>
-    private bool MayChangeMembership => _applied >= _pendingMembership && HasCommittedInTerm;
+    private bool IsMembershipChangeSafe => _applied >= _pendingMembership && HasCommittedInTerm;
 
     /// <summary>
     /// True if this replica is the leader, has committed an entry in its term, has no change pending, and is not in
     /// joint consensus.
     /// </summary>
-    public bool CanChangeMembership => _role == Role.Leader && MayChangeMembership && !_membership.IsJoint;
+    public bool CanChangeMembership => _role == Role.Leader && IsMembershipChangeSafe && !_membership.IsJoint;
 
     private LogPosition AppendMembership(byte[] payload)
     {
         Invariant.Holds(
             IsForcing || (_applied >= _pendingMembership && HasCommittedInTerm),
-            $"a change in term {_term} with applied {_applied}, pending {_pendingMembership}, commit {Committed}");
-        LogPosition position = AppendOwn(EntryKind.Membership, payload);
+            $"a change in term {_term} with applied {_applied}, pending {_pendingMembership}, commit {CommitPosition}");
+        LogPosition position = AppendAsLeader(EntryKind.Membership, payload);
         _pendingMembership = position.Index;
         return position;
     }
@@ -160,7 +160,7 @@ public sealed partial class RaftCore
     /// </param>
     public void Applied(LogIndex index)
     {
-        Invariant.Holds(index <= _handedOut, $"applied {index}, given out up to {_handedOut}");
+        Invariant.Holds(index <= _applying, $"applied {index}, given out up to {_applying}");
         while (_applied < index)
         {
             _applied = _applied.Next;
@@ -189,14 +189,14 @@ public sealed partial class RaftCore
     /// The last voter of a shrunken group may restart before it learns that a removal is committed. It then asks the
     /// removed replica for a vote, and needs only this commit position to proceed.
     /// </remarks>
-    public RequestVoteReply RefuseAsRemoved(RequestVote request)
+    public RequestVoteReply RejectVoteAfterRemoval(RequestVote request)
     {
         if (!_membership.Contains(_id)) { Probes.RemovedVoterAsked.Hit(); }
 
         // A candidate ignores rejections from earlier terms. A pre-vote request carries the candidate's term plus one.
-        Term asked = request.IsPreVote && request.Term > Term.Zero ? new(request.Term.Value - 1) : request.Term;
-        MessageHeader header = HeaderTo(request.From) with { Term = asked > _term ? asked : _term };
-        return new(header, request.IsPreVote, false, Committed);
+        Term candidateTerm = request.IsPreVote && request.Term > Term.Zero ? new(request.Term.Value - 1) : request.Term;
+        MessageHeader header = HeaderTo(request.From) with { Term = candidateTerm > _term ? candidateTerm : _term };
+        return new(header, request.IsPreVote, false, CommitPosition);
     }
 
     private void UpdateLeaderForMembership()
@@ -232,11 +232,11 @@ public sealed partial class RaftCore
             peers.Add(peer);
         }
 
-        foreach (Progress old in _peers)
+        foreach (Progress oldPeer in _peers)
         {
-            if (peers.Contains(old) || old.Id == _id || old.State == ProgressState.Snapshot) { continue; }
-            old.RemovalAge = Math.Max(1, old.RemovalAge);
-            peers.Add(old);
+            if (peers.Contains(oldPeer) || oldPeer.Id == _id || oldPeer.State == ProgressState.Snapshot) { continue; }
+            oldPeer.RemovalAge = Math.Max(1, oldPeer.RemovalAge);
+            peers.Add(oldPeer);
         }
 
         _peers = [.. peers.OrderBy(peer => peer.Id)];
@@ -264,7 +264,7 @@ public sealed partial class RaftCore
         var peer = new Progress(id, _log.LastIndex.Next, _options) { IsActive = active };
         if (id == _id)
         {
-            peer.Accept(_log.Durable, counts: true);
+            peer.Accept(_log.Durable, countsForQuorum: true);
             peer.BecomeReplicate();
         }
 
@@ -276,7 +276,7 @@ public sealed partial class RaftCore
     /// </summary>
     private void LeaveJointIfDue()
     {
-        if (_role == Role.Leader && _membership is { IsJoint: true, AutoLeave: true } && _transferee.IsNone && MayChangeMembership)
+        if (_role == Role.Leader && _membership is { IsJoint: true, AutoLeave: true } && _transferee.IsNone && IsMembershipChangeSafe)
         {
             Probes.JointLeft.Hit();
             AppendMembership(MembershipCodec.Encode(MembershipChange.Leave));

@@ -9,7 +9,7 @@ namespace Quorate.Raft;
 public sealed partial class RaftCore
 {
     private readonly ReadRounds _reads = new();
-    private readonly Func<ReplicaId, ulong> _roundConfirmed;
+    private readonly Func<ReplicaId, ulong> _confirmedRoundOf;
 
     /// <summary>
     /// Requests the index at which a linearizable read may be served. The result appears in <see cref="Ready.Reads"/>,
@@ -21,11 +21,11 @@ public sealed partial class RaftCore
     {
         if (_role == Role.Leader)
         {
-            _reads.Wait(new WaitingRead(_id, context));
+            _reads.Enqueue(new WaitingRead(_id, context));
         }
         else if (_leader.IsNone)
         {
-            _reads.Refuse(context);
+            _reads.AddDropped(context);
         }
         else
         {
@@ -37,10 +37,10 @@ public sealed partial class RaftCore
     {
         Invariant.Holds(
             _role == Role.Leader && HasCommittedInTerm && index <= _commit,
-            $"a {_role} of term {_term} answers a read with {index}, committed up to {Committed}");
+            $"a {_role} of term {_term} answers a read with {index}, committed up to {CommitPosition}");
         if (read.From == _id)
         {
-            _reads.Answered(new ReadState(read.Context, index));
+            _reads.AddResult(new ReadState(read.Context, index));
         }
         else
         {
@@ -69,12 +69,12 @@ public sealed partial class RaftCore
     /// <summary>Answers the reads of all rounds that a quorum has confirmed.</summary>
     private void ConfirmReads()
     {
-        ulong confirmed = Reached(_roundConfirmed);
+        ulong confirmed = QuorumValue(_confirmedRoundOf);
         while (_reads.TryConfirm(confirmed, out ReadRound round))
         {
             for (int i = 0; i < round.Count; i++) { AnswerRead(_reads.TakeConfirmed(), round.Index); }
         }
     }
 
-    private ulong ConfirmedBy(ReplicaId voter) => voter == _id ? _reads.LastRound : Peer(voter)?.ReadRound ?? 0;
+    private ulong ConfirmedRoundOf(ReplicaId voter) => voter == _id ? _reads.LastRound : Peer(voter)?.ReadRound ?? 0;
 }

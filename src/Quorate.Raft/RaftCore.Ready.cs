@@ -23,8 +23,8 @@ public sealed partial class RaftCore
 
     /// <summary>True if <see cref="TakeReady"/> has work for the host.</summary>
     public bool HasReady =>
-        _messages.Count + _messagesAfterPersist.Count > 0 || _log.Saved < _log.LastIndex || _receivedSnapshot is not null ||
-        IsHardStateDue || _handedOut < _commit || _reads.HasOutput || IsReadRoundDue || IsAnyAppendDue;
+        _messages.Count + _messagesAfterPersist.Count > 0 || _log.Submitted < _log.LastIndex || _receivedSnapshot is not null ||
+        IsHardStateDue || _applying < _commit || _reads.HasOutput || IsReadRoundDue || IsAnyAppendDue;
 
     private bool IsAnyAppendDue
     {
@@ -43,7 +43,7 @@ public sealed partial class RaftCore
     /// If true, each new commit index is persisted, so that the replica can apply the same entries after a restart
     /// without a quorum.
     /// </summary>
-    public bool SavesCommit { get; set; }
+    public bool PersistsCommitIndex { get; set; }
 
     private HardState CurrentHardState => new(_term, _vote, _commit);
 
@@ -52,7 +52,7 @@ public sealed partial class RaftCore
     /// <see cref="TakeHardState"/>.
     /// </summary>
     private bool IsHardStateDue => _term != _savedHardState.Term || _vote != _savedHardState.Vote
-        || (SavesCommit && _commit != _savedHardState.Commit);
+        || (PersistsCommitIndex && _commit != _savedHardState.Commit);
 
     /// <summary>Takes all output queued so far.</summary>
     public Ready TakeReady()
@@ -63,18 +63,19 @@ public sealed partial class RaftCore
 
         SnapshotMeta? snapshot = _receivedSnapshot;
         _receivedSnapshot = null;
-        _log.TakeUnsaved(_takenEntries);
-        bool writes = snapshot is not null || _takenEntries.Count > 0;
-        HardState? hardState = TakeHardState(isWritingAnyway: writes);
-        bool persists = hardState is not null || writes;
-        if (!persists && _persists.IsEmpty)
+        _log.TakeUnsubmitted(_takenEntries);
+        bool hasLogWrites = snapshot is not null || _takenEntries.Count > 0;
+        HardState? hardState = TakeHardState(hasLogWrites: hasLogWrites);
+        bool mustPersist = hardState is not null || hasLogWrites;
+        if (!mustPersist && _pendingWrites.IsEmpty)
         {
             // No write is outstanding, so the state that these messages depend on is already durable.
             _messages.AddRange(_messagesAfterPersist);
             _messagesAfterPersist.Clear();
         }
 
-        ulong token = persists || _messagesAfterPersist.Count > 0 ? _persists.Add(_term, _vote, _log.Saved) : 0;
+        ulong token =
+            mustPersist || _messagesAfterPersist.Count > 0 ? _pendingWrites.Add(_term, _vote, _log.Submitted) : 0;
         TakeCommitted();
         SwapBuffers(ref _messages, ref _takenMessages);
         ImmutableArray<RaftMessage> messagesAfterPersist = [.. _messagesAfterPersist];
@@ -100,12 +101,12 @@ public sealed partial class RaftCore
     /// </param>
     public void Persisted(ulong persistToken)
     {
-        if (!_persists.TryComplete(persistToken, out PersistRecord record)) { return; }
+        if (!_pendingWrites.TryComplete(persistToken, out PersistRecord record)) { return; }
         _log.PersistedTo(record.Last);
         if (_role == Role.Leader)
         {
             // Like any follower, the leader counts toward the quorum only for its durable entries (thesis, 10.2.1).
-            if (Peer(_id) is { } self && self.Accept(_log.Durable, counts: true)) { AdvanceCommit(); }
+            if (Peer(_id) is { } self && self.Accept(_log.Durable, countsForQuorum: true)) { AdvanceCommit(); }
         }
         else if (_role == Role.Candidate && record.Term == _term && record.Vote == _id)
         {
@@ -130,10 +131,10 @@ public sealed partial class RaftCore
     /// A replica that stores a membership change therefore knows, even after a restart, that the previous change was
     /// committed, and does not count an outdated quorum.
     /// </summary>
-    private HardState? TakeHardState(bool isWritingAnyway)
+    private HardState? TakeHardState(bool hasLogWrites)
     {
         HardState current = CurrentHardState;
-        if (!IsHardStateDue && !(isWritingAnyway && current != _savedHardState)) { return null; }
+        if (!IsHardStateDue && !(hasLogWrites && current != _savedHardState)) { return null; }
 
         // The persisted term and commit index never decrease, and a vote never changes within its term.
         HardState saved = _savedHardState;
@@ -149,20 +150,20 @@ public sealed partial class RaftCore
     {
         (LogIndex compacted, LogIndex last) = (_log.Compacted.Index, _log.LastIndex);
         Invariant.Holds(
-            compacted <= _applied && _applied <= _handedOut && _handedOut <= _commit && _commit <= last,
-            $"compacted {compacted}, applied {_applied}, handed out {_handedOut}, commit {_commit}, last {last}");
+            compacted <= _applied && _applied <= _applying && _applying <= _commit && _commit <= last,
+            $"compacted {compacted}, applied {_applied}, handed out {_applying}, commit {_commit}, last {last}");
         Invariant.Holds(
-            compacted <= _log.Saved && _log.Durable <= _log.Saved && _log.Saved <= last,
-            $"compacted {compacted}, durable {_log.Durable}, saved {_log.Saved}, last {last}");
+            compacted <= _log.Submitted && _log.Durable <= _log.Submitted && _log.Submitted <= last,
+            $"compacted {compacted}, durable {_log.Durable}, saved {_log.Submitted}, last {last}");
     }
 
     private void TakeCommitted()
     {
         _takenCommitted.Clear();
-        if (_handedOut >= _commit) { return; }
-        LogIndex last = _log.LastWithin(_handedOut.Next, _commit, _options.MaxCommittedBytes, out _);
-        _log.CopyTo(_takenCommitted, _handedOut.Next, last);
-        _handedOut = last;
+        if (_applying >= _commit) { return; }
+        LogIndex last = _log.LastIndexWithinBytes(_applying.Next, _commit, _options.MaxCommittedBytes, out _);
+        _log.CopyTo(_takenCommitted, _applying.Next, last);
+        _applying = last;
     }
 
     private void Send(RaftMessage message) => _messages.Add(message);

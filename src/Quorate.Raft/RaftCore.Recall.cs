@@ -23,7 +23,7 @@ public sealed partial class RaftCore
     // The number of election timeouts without a leader after which the vote floor (see its field below) expires. The
     // replica that has the entry at that position may have restarted too, and may need RecallTimeouts before it can
     // campaign.
-    private const int FloorTimeouts = 2 * RecallTimeouts;
+    private const int VoteFloorTimeouts = 2 * RecallTimeouts;
 
     private readonly SortedDictionary<ReplicaId, RecallReply> _recallReplies = [];
     private ulong _recallId; // Equals _incarnation while the recall is in progress, and is 0 otherwise.
@@ -35,62 +35,63 @@ public sealed partial class RaftCore
     // this position, and campaigns only if its own log does. Invariant: _voteFloor is at least as up to date as
     // _permanentFloor.
     private LogPosition _voteFloor;
-    private LogPosition _promised; // The part of the vote floor that does not expire.
+    private LogPosition _permanentFloor; // The part of the vote floor that does not expire.
     private AppendEntriesReply? _deferredAck; // The acknowledgement to send when the recall ends.
 
     /// <summary>True while the restarted replica waits for the other voters' replies.</summary>
     public bool IsRecalling => _recallId != 0;
 
     /// <summary>The result of the recall. Null if there was none or it is still in progress.</summary>
-    public RecallOutcome? Recalled { get; private set; }
+    public RecallOutcome? RecallResult { get; private set; }
 
     /// <summary>
     /// True once the recall is complete and the durable log reaches the vote floor. The replica then no longer waits
     /// for entries that it may have acknowledged and lost.
     /// </summary>
-    public bool HoldsWhatItPromised => !IsRecalling && IsAtLeast(Durable, _voteFloor);
+    public bool HasReachedVoteFloor => !IsRecalling && IsAsUpToDate(DurablePosition, _voteFloor);
 
     /// <summary>
     /// An upper bound on the entries that this replica has acknowledged, which it must remember if it is rebuilt
-    /// without its log. See <see cref="RaftState.Promised"/>.
+    /// without its log. See <see cref="RaftState.PermanentVoteFloor"/>.
     /// </summary>
-    public LogPosition Promises => IsAtLeast(Durable, _promised) ? Durable : _promised;
+    public LogPosition MaxAcknowledged =>
+        IsAsUpToDate(DurablePosition, _permanentFloor) ? DurablePosition : _permanentFloor;
 
     // The last durable entry. While a received snapshot is not yet durable, its position takes that place: it is
     // committed, so it covers everything that the replaced log had acknowledged.
-    private LogPosition Durable =>
+    private LogPosition DurablePosition =>
         _log.Durable >= _log.Compacted.Index && _log.TermAt(_log.Durable) is { } term ? new(_log.Durable, term) : _log.Compacted;
 
     /// <summary>Builds the reply to a <see cref="Recall"/>, without changing any state.</summary>
-    public RecallReply AnswerRecall(Recall request)
+    public RecallReply BuildRecallReply(Recall request)
     {
-        LogPosition last = IsAtLeast(_voteFloor, _log.Last) ? _voteFloor : _log.Last;
+        LogPosition last = IsAsUpToDate(_voteFloor, _log.Last) ? _voteFloor : _log.Last;
         return new(HeaderTo(request.From), request.RequestId, last, _applied, _membership);
     }
 
     /// <summary>True while the replica waits for recall replies, or for its log to reach the vote floor.</summary>
-    public bool AwaitsPromises => IsRecalling || !IsAtLeast(_log.Last, _voteFloor);
+    public bool AwaitsVoteFloor => IsRecalling || !IsAsUpToDate(_log.Last, _voteFloor);
 
     /// <summary>
     /// Stops waiting for replies and entries that only lost replicas could supply. Call it only after the operator has
     /// accepted their loss.
     /// </summary>
-    public void WaivePromises()
+    public void WaiveVoteFloor()
     {
         if (IsRecalling) { EndRecall(missing: VotersToAsk.Count(id => !_recallReplies.ContainsKey(id))); }
-        _voteFloor = _promised = LogPosition.Zero;
+        _voteFloor = _permanentFloor = LogPosition.Zero;
     }
 
-    private void BeginRecall(ulong incarnation, LogPosition promised)
+    private void BeginRecall(ulong incarnation, LogPosition permanentFloor)
     {
-        _promised = promised;
-        _voteFloor = promised;
+        _permanentFloor = permanentFloor;
+        _voteFloor = permanentFloor;
 
         // A sole voter has no replica to ask, unless an unapplied change may add one. A replica without a membership
         // asks the leader once it hears from one.
         _incarnation = incarnation;
-        bool isAlone = _membership.Voters is [var only] && only == _id && !_membership.IsJoint && !HasUnappliedMembership;
-        if (incarnation == 0 || isAlone) { return; }
+        bool isSoleVoter = _membership.Voters is [var only] && only == _id && !_membership.IsJoint && !HasUnappliedMembership;
+        if (incarnation == 0 || isSoleVoter) { return; }
         _recallId = incarnation;
         SendRecalls();
     }
@@ -102,14 +103,14 @@ public sealed partial class RaftCore
         {
             case Recall request:
                 _lastRecallTick[request.From] = _ticks;
-                if (_role == Role.Leader) { Peer(request.From)?.Restarted(request.RequestId); }
-                SendAfterPersist(AnswerRecall(request));
+                if (_role == Role.Leader) { Peer(request.From)?.OnRestart(request.RequestId); }
+                SendAfterPersist(BuildRecallReply(request));
                 break;
             case RecallReply reply when IsRecalling && reply.RequestId == _recallId:
                 _recallReplies[reply.From] = reply;
                 if (HaveAllReplied) { EndRecall(missing: 0); }
                 break;
-            case RecallReply reply when reply.RequestId == _sparingId: HandleSparingReply(reply); break;
+            case RecallReply reply when reply.RequestId == _discardCheckId: HandleDiscardCheckReply(reply); break;
             default: break;
         }
     }
@@ -123,14 +124,14 @@ public sealed partial class RaftCore
             else if (_recallTicks >= RecallTimeouts * _options.ElectionTicks) { EndRecall(missing: VotersToAsk.Count(id => !_recallReplies.ContainsKey(id))); }
             else if (_recallTicks % Math.Max(1, _options.HeartbeatTicks / 4) == 0) { SendRecalls(); }
         }
-        else if (_voteFloor != _promised)
+        else if (_voteFloor != _permanentFloor)
         {
             // The floor expires if no replica that reaches it becomes leader. Only recent contact with a leader resets
             // the timer. Checking _leader would not suffice, because a replica that may not campaign never forgets a
             // leader that has gone silent.
-            bool hearsLeader = !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
-            _recallTicks = hearsLeader ? 0 : _recallTicks + 1;
-            if (_recallTicks >= FloorTimeouts * _options.ElectionTicks) { _voteFloor = _promised; }
+            bool hasLeaderContact = !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
+            _recallTicks = hasLeaderContact ? 0 : _recallTicks + 1;
+            if (_recallTicks >= VoteFloorTimeouts * _options.ElectionTicks) { _voteFloor = _permanentFloor; }
         }
     }
 
@@ -172,27 +173,27 @@ public sealed partial class RaftCore
 
     private void EndRecall(int missing)
     {
-        LogPosition before = _log.Last;
+        LogPosition ownLast = _log.Last;
         Term term = _term;
         foreach (RecallReply reply in _recallReplies.Values)
         {
-            if (IsAtLeast(reply.Last, _voteFloor)) { _voteFloor = reply.Last; }
+            if (IsAsUpToDate(reply.Last, _voteFloor)) { _voteFloor = reply.Last; }
             if (reply.Term > term) { term = reply.Term; }
         }
 
         if (missing > 0) { Probes.RecallTimedOut.Hit(); }
-        if (!IsAtLeast(before, _voteFloor) || term > _term) { Probes.RecallFoundNewerState.Hit(); }
-        Recalled = new(term, _voteFloor, before, missing);
+        if (!IsAsUpToDate(ownLast, _voteFloor) || term > _term) { Probes.RecallFoundNewerState.Hit(); }
+        RecallResult = new(term, _voteFloor, ownLast, missing);
         _recallId = 0;
         _recallTicks = 0;
         _recallReplies.Clear();
-        AppendEntriesReply? withheld = _deferredAck;
+        AppendEntriesReply? deferred = _deferredAck;
         if (term > _term) { BecomeFollower(term, ReplicaId.None); }
 
         // The replica may have voted in this term and lost the record. A vote for itself, without a campaign, keeps it
         // from voting a second time.
         if (_vote.IsNone) { _vote = _id; }
-        if (withheld is { } answer && answer.Term == _term) { SendAfterPersist(answer); }
+        if (deferred is { } ack && ack.Term == _term) { SendAfterPersist(ack); }
         _deferredAck = null;
     }
 }

@@ -9,7 +9,7 @@ namespace Quorate.Raft;
 /// </summary>
 public sealed partial class RaftCore
 {
-    private readonly Func<ReplicaId, ulong> _indexHeld;
+    private readonly Func<ReplicaId, ulong> _quorumMatchOf;
     private LogIndex _maxSeenCommit; // The highest commit index in any append received. It may exceed the log.
 
     // The index up to which this replica has verified, since it started, that its log matches the current leader's. A
@@ -33,7 +33,7 @@ public sealed partial class RaftCore
         position = default;
         ProposeOutcome outcome = CheckProposal(payload.Length);
         if (outcome != ProposeOutcome.Appended) { return outcome; }
-        position = AppendOwn(EntryKind.Command, payload);
+        position = AppendAsLeader(EntryKind.Command, payload);
         return ProposeOutcome.Appended;
     }
 
@@ -55,7 +55,7 @@ public sealed partial class RaftCore
         return fits ? ProposeOutcome.Appended : ProposeOutcome.TooMuchUncommitted;
     }
 
-    private LogPosition AppendOwn(EntryKind kind, ReadOnlyMemory<byte> payload)
+    private LogPosition AppendAsLeader(EntryKind kind, ReadOnlyMemory<byte> payload)
     {
         Invariant.Holds(_role == Role.Leader, $"a {_role} creates an entry in term {_term}");
         var entry = new LogEntry(_log.LastIndex.Next, _term, kind, payload);
@@ -89,7 +89,7 @@ public sealed partial class RaftCore
         }
         else
         {
-            LogPosition hint = _log.LastAtMost(append.Previous.Index, append.Previous.Term);
+            LogPosition hint = _log.FindConflictByTerm(append.Previous.Index, append.Previous.Term);
             SendAfterPersist(new AppendEntriesReply(HeaderTo(append.From), false, append.Previous.Index, hint));
         }
     }
@@ -103,17 +103,17 @@ public sealed partial class RaftCore
     private void AcknowledgeAppend(ReplicaId leader, LogIndex matched)
     {
         _matchedWithLeader = LogIndex.Max(_matchedWithLeader, matched);
-        var answer = new AppendEntriesReply(HeaderTo(leader), true, matched, LogPosition.Zero);
+        var ack = new AppendEntriesReply(HeaderTo(leader), true, matched, LogPosition.Zero);
         if (IsRecalling)
         {
             // The replica is still checking for lost votes and entries after a restart (Recall.md). The leader may keep
             // sending, but must not count this acknowledgement toward a quorum yet.
-            _deferredAck = answer;
-            SendAfterPersist(new HoldsUncounted(HeaderTo(leader), matched));
+            _deferredAck = ack;
+            SendAfterPersist(new NonQuorumAck(HeaderTo(leader), matched));
             return;
         }
 
-        SendAfterPersist(answer);
+        SendAfterPersist(ack);
     }
 
     private void AppendFromLeader(ImmutableArray<LogEntry> entries)
@@ -126,13 +126,13 @@ public sealed partial class RaftCore
         }
     }
 
-    private void Truncate(LogIndex keep)
+    private void Truncate(LogIndex lastKept)
     {
-        Invariant.Holds(keep >= _commit, $"truncating to {keep}, committed up to {_commit}");
+        Invariant.Holds(lastKept >= _commit, $"truncating to {lastKept}, committed up to {_commit}");
         Probes.Truncated.Hit();
-        if (!_persists.IsEmpty && _log.Saved > keep) { Probes.PendingWriteTruncated.Hit(); }
-        _log.TruncateAfter(keep);
-        _persists.CutAfter(keep);
+        if (!_pendingWrites.IsEmpty && _log.Submitted > lastKept) { Probes.PendingWriteTruncated.Hit(); }
+        _log.TruncateAfter(lastKept);
+        _pendingWrites.TruncateAfter(lastKept);
     }
 
     private void HandleHeartbeat(Heartbeat heartbeat)
@@ -150,7 +150,7 @@ public sealed partial class RaftCore
             // probes again.
             Probes.MatchPredatesRestart.Hit();
             Send(new Recall(HeaderTo(heartbeat.From), _incarnation));
-            LogPosition hint = _log.LastAtMost(heartbeat.Commit, heartbeat.Term);
+            LogPosition hint = _log.FindConflictByTerm(heartbeat.Commit, heartbeat.Term);
             SendAfterPersist(new AppendEntriesReply(HeaderTo(heartbeat.From), false, heartbeat.Commit, hint));
         }
 
@@ -167,20 +167,20 @@ public sealed partial class RaftCore
         if (!reply.Accepted)
         {
             // The hint's term lets the leader skip all its entries of later terms in one step (Raft paper, end of 5.3).
-            LogIndex hint = _log.LastAtMost(reply.Hint.Index, reply.Hint.Term).Index;
-            if (hint.Next < reply.Index) { Probes.SkipsTerms.Hit(); }
+            LogIndex hint = _log.FindConflictByTerm(reply.Hint.Index, reply.Hint.Term).Index;
+            if (hint.Next < reply.Index) { Probes.RejectionSkipsTerms.Hit(); }
             peer.Reject(reply.Index, hint);
             return;
         }
 
-        HandleAcknowledgement(reply.From, reply.Index, counts: true);
+        HandleAcknowledgement(reply.From, reply.Index, countsForQuorum: true);
     }
 
-    private void HandleAcknowledgement(ReplicaId from, LogIndex index, bool counts)
+    private void HandleAcknowledgement(ReplicaId from, LogIndex index, bool countsForQuorum)
     {
         if (Peer(from) is not { } peer || index > _log.LastIndex) { return; }
         peer.IsActive = true;
-        bool advanced = peer.Accept(index, counts);
+        bool advanced = peer.Accept(index, countsForQuorum);
         if (advanced || (peer.State == ProgressState.Probe && peer.Match == index)) { peer.AfterAccept(index, _log); }
         if (advanced) { AdvanceCommit(); }
         FinishTransferIfCaughtUp(peer);
@@ -189,7 +189,7 @@ public sealed partial class RaftCore
     private void HandleHeartbeatReply(HeartbeatReply reply)
     {
         if (Peer(reply.From) is not { } peer) { return; }
-        peer.HeartbeatAnswered(_log.LastIndex);
+        peer.OnHeartbeatReply(_log.LastIndex);
         if (reply.ReadRound > peer.ReadRound && reply.ReadRound <= _reads.LastRound)
         {
             peer.ReadRound = reply.ReadRound;
@@ -203,11 +203,11 @@ public sealed partial class RaftCore
     /// </summary>
     private void AdvanceCommit()
     {
-        var index = new LogIndex(Reached(_indexHeld));
+        var index = new LogIndex(QuorumValue(_quorumMatchOf));
         if (index <= _commit) { return; }
         if (_log.TermAt(index) != _term)
         {
-            Probes.OldTermCounted.Hit();
+            Probes.QuorumOnOldTermEntry.Hit();
             return;
         }
 
@@ -219,7 +219,7 @@ public sealed partial class RaftCore
         CommitTo(index);
     }
 
-    private ulong HeldBy(ReplicaId voter) => Peer(voter)?.Counted.Value ?? 0;
+    private ulong QuorumMatchOf(ReplicaId voter) => Peer(voter)?.QuorumMatch.Value ?? 0;
 
     /// <summary>
     /// True once an entry of the current term is committed. Until then, a new leader does not know which entries are
@@ -269,11 +269,12 @@ public sealed partial class RaftCore
         // If the window is full, the append is empty. It carries the commit index, or detects a lost message.
         bool withEntries = peer.State == ProgressState.Probe || !peer.IsPaused;
         ImmutableArray<LogEntry> entries = withEntries
-            ? _log.Slice(peer.Next, _log.LastWithin(peer.Next, _log.LastIndex, _options.MaxAppendBytes, out bytes))
+            ? _log.Slice(
+                peer.Next, _log.LastIndexWithinBytes(peer.Next, _log.LastIndex, _options.MaxAppendBytes, out bytes))
             : [];
         Term term = _log.TermAt(previous) ?? throw Invariant.Unreachable(previous);
         Send(new AppendEntries(HeaderTo(peer.Id), new LogPosition(previous, term), entries, _commit));
-        peer.Sent(entries.Length, bytes, _commit);
+        peer.OnAppendSent(entries.Length, bytes, _commit);
     }
 
     private void BroadcastHeartbeat()

@@ -9,7 +9,7 @@ namespace Quorate.Raft;
 public sealed partial class RaftCore
 {
     private long _lastActiveTick; // The tick at which this leader last appended an entry, started a read round or woke.
-    private (Term Term, ReplicaId Leader) _unreachable; // The last leader that was reported unreachable.
+    private (Term Term, ReplicaId Leader) _unreachableLeader; // The last leader that was reported unreachable.
 
     /// <summary>
     /// Puts the leader to sleep if it has been idle for an election timeout and all reachable followers have its whole
@@ -20,14 +20,14 @@ public sealed partial class RaftCore
     /// reachable.
     /// </param>
     /// <returns>True if the host may stop ticking this replica until it wakes.</returns>
-    public bool TryFallAsleep(Func<ReplicaId, bool> isReachable)
+    public bool TrySleepAsLeader(Func<ReplicaId, bool> isReachable)
     {
         bool maySleep = IsSleepDue && IsIdle && HasCommittedInTerm && !_membership.IsJoint &&
-            _transferee.IsNone && _reads.OpenRound == 0 && !HasReady && Quorum.Reached(_membership, id => id == _id || isReachable(id) ? 1UL : 0UL) > 0;
+            _transferee.IsNone && _reads.OpenRound == 0 && !HasReady && Quorum.QuorumValue(_membership, id => id == _id || isReachable(id) ? 1UL : 0UL) > 0;
         if (!maySleep) { return false; }
         foreach (Progress peer in _peers)
         {
-            bool isBehind = peer.Id != _id && isReachable(peer.Id) && (peer.State != ProgressState.Replicate || peer.Counted != _commit);
+            bool isBehind = peer.Id != _id && isReachable(peer.Id) && (peer.State != ProgressState.Replicate || peer.QuorumMatch != _commit);
             if (isBehind || peer.RemovalAge > 0) { return false; }
         }
 
@@ -41,7 +41,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// True in the ticks in which <see cref="TryFallAsleep"/> can succeed. The leader tries only just before a
+    /// True in the ticks in which <see cref="TrySleepAsLeader"/> can succeed. The leader tries only just before a
     /// heartbeat is due. The replies to the previous heartbeat have usually arrived by then, and a later reply would
     /// wake the leader again.
     /// </summary>
@@ -55,7 +55,7 @@ public sealed partial class RaftCore
     /// True if the host may stop ticking this replica until it wakes. If false, the host passes the heartbeat to
     /// <see cref="Step"/>, and the response wakes the leader.
     /// </returns>
-    public bool TryFollowIntoSleep(Heartbeat heartbeat)
+    public bool TrySleepAsFollower(Heartbeat heartbeat)
     {
         bool sleeps = heartbeat.To == _id && heartbeat.Term == _term && _role == Role.Follower && _leader == heartbeat.From &&
             heartbeat.Commit == _commit && IsIdle && !HasReady;
@@ -64,9 +64,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>Reports that the host has resumed ticking this replica.</summary>
-    /// <param name="hearsLeader">True if the host has recently heard from the leader's node.</param>
-    /// <param name="tellsLeader">True to wake the leader too, because this follower now expects heartbeats.</param>
-    public void WakeUp(bool hearsLeader, bool tellsLeader)
+    /// <param name="isLeaderReachable">True if the host has recently heard from the leader's node.</param>
+    /// <param name="wakeLeader">True to wake the leader too, because this follower now expects heartbeats.</param>
+    public void WakeUp(bool isLeaderReachable, bool wakeLeader)
     {
         _electionElapsed = 0; // Time spent asleep does not count toward the election timeout.
         if (_role == Role.Leader)
@@ -74,8 +74,8 @@ public sealed partial class RaftCore
             _lastActiveTick = _ticks;
             _heartbeatElapsed = _options.HeartbeatTicks;
         }
-        else if (!hearsLeader) { LeaderUnreachable(); }
-        else if (tellsLeader && !_leader.IsNone) { Send(new HeartbeatReply(HeaderTo(_leader), 0)); }
+        else if (!isLeaderReachable) { ReportLeaderUnreachable(); }
+        else if (wakeLeader && !_leader.IsNone) { Send(new HeartbeatReply(HeaderTo(_leader), 0)); }
     }
 
     // If a sleeping leader's process was only paused, the leader notices no failure and keeps sleeping, although its
@@ -83,12 +83,12 @@ public sealed partial class RaftCore
     // sends a heartbeat reply instead.
     private void TickLearner()
     {
-        bool hasLostLeader = _leader.IsNone && _unreachable.Term == _term && !_unreachable.Leader.IsNone && _membership.IsLearner(_id);
-        if (hasLostLeader && _ticks % _options.ElectionTicks == 0) { Send(new HeartbeatReply(HeaderTo(_unreachable.Leader), 0)); }
+        bool hasLostLeader = _leader.IsNone && _unreachableLeader.Term == _term && !_unreachableLeader.Leader.IsNone && _membership.IsLearner(_id);
+        if (hasLostLeader && _ticks % _options.ElectionTicks == 0) { Send(new HeartbeatReply(HeaderTo(_unreachableLeader.Leader), 0)); }
     }
 
     // True if every entry is committed, applied and durable, and the replica is not polling the other voters after a
     // restart (Recall.md) or before a rebuild (Sparing.md).
     private bool IsIdle =>
-        _log.LastIndex == _commit && _applied == _commit && _log.Durable == _commit && _persists.IsEmpty && !IsRecalling && _sparingId == 0;
+        _log.LastIndex == _commit && _applied == _commit && _log.Durable == _commit && _pendingWrites.IsEmpty && !IsRecalling && _discardCheckId == 0;
 }

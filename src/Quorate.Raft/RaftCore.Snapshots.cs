@@ -13,18 +13,18 @@ public sealed partial class RaftCore
     /// The replicas to which the host should send a snapshot, sorted by id. They need entries that are compacted, or
     /// have no membership yet.
     /// </summary>
-    public ImmutableArray<ReplicaId> SnapshotsWanted
+    public ImmutableArray<ReplicaId> ReplicasNeedingSnapshot
     {
         get
         {
-            ImmutableArray<ReplicaId>.Builder? wanted = null;
+            ImmutableArray<ReplicaId>.Builder? replicas = null;
             foreach (Progress peer in _peers)
             {
-                if (peer.Id == _id || peer.RemovalAge > 0 || !peer.WantsSnapshot(_log)) { continue; }
-                (wanted ??= ImmutableArray.CreateBuilder<ReplicaId>()).Add(peer.Id);
+                if (peer.Id == _id || peer.RemovalAge > 0 || !peer.ShouldSendSnapshot(_log)) { continue; }
+                (replicas ??= ImmutableArray.CreateBuilder<ReplicaId>()).Add(peer.Id);
             }
 
-            return wanted?.ToImmutable() ?? [];
+            return replicas?.ToImmutable() ?? [];
         }
     }
 
@@ -55,8 +55,8 @@ public sealed partial class RaftCore
     public void ReportSnapshot(ReplicaId to, bool succeeded)
     {
         if (Peer(to) is not { State: ProgressState.Snapshot } peer) { return; }
-        if (succeeded) { peer.SnapshotArrived(); }
-        else { peer.SnapshotFailed(); }
+        if (succeeded) { peer.OnSnapshotDelivered(); }
+        else { peer.OnSnapshotFailed(); }
 
         // The follower is installing the snapshot or is unreachable. Probing resumes when it responds to the snapshot
         // or to a heartbeat.
@@ -88,10 +88,10 @@ public sealed partial class RaftCore
     private void Restore(SnapshotMeta snapshot)
     {
         _log.Restore(snapshot.Position);
-        _persists.CutAfter(LogIndex.Zero); // Outstanding writes belong to the replaced log.
+        _pendingWrites.TruncateAfter(LogIndex.Zero); // Outstanding writes belong to the replaced log.
         _commit = snapshot.Position.Index;
         _applied = _commit;
-        _handedOut = _commit;
+        _applying = _commit;
         _membership = snapshot.Membership;
         _receivedSnapshot = snapshot;
     }

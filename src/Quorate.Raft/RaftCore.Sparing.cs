@@ -19,67 +19,67 @@ public sealed partial class RaftCore
 
     // The id passed to BeginDiscardCheck, or 0 before that call. The next three fields record the tick, the last entry
     // and the applied index at the time of the request.
-    private ulong _sparingId;
-    private long _sparingSince;
+    private ulong _discardCheckId;
+    private long _discardCheckTick;
     private LogPosition _requiredLast;
     private LogIndex _requiredApplied;
 
     /// <summary>
     /// True once a quorum of other voters has stored and applied everything that this replica had at the time of
-    /// <see cref="AskToBeSpared"/>. In a group of two voters, the other voter suffices. If several replicas ask at
+    /// <see cref="BeginDiscardCheck"/>. In a group of two voters, the other voter suffices. If several replicas ask at
     /// once, the one with the lowest id may be discarded first. The result is false in joint consensus, and for one
     /// heartbeat interval after the request.
     /// </summary>
-    public bool CanBeSpared
+    public bool CanBeDiscarded
     {
         get
         {
             int others = _membership.Voters.Count(id => id != _id);
             int needed = Math.Min((_membership.Voters.Length / 2) + 1, others);
-            bool hasHeardOthersAsk = _ticks - _sparingSince > _options.HeartbeatTicks;
-            return needed > 0 && hasHeardOthersAsk && !_membership.IsJoint &&
+            bool hasWaitedForOtherChecks = _ticks - _discardCheckTick > _options.HeartbeatTicks;
+            return needed > 0 && hasWaitedForOtherChecks && !_membership.IsJoint &&
                 _membership.Voters.Count(id =>
                     IsRecent(_caughtUpTick, id) && (id > _id || !IsRecent(_lastRecallTick, id))) >= needed;
         }
     }
 
     /// <summary>Starts polling the other voters. Polling continues until this replica stops.</summary>
-    /// <param name="request">A unique, nonzero id for the request.</param>
-    public void AskToBeSpared(ulong request)
+    /// <param name="requestId">A unique, nonzero id for the request.</param>
+    public void BeginDiscardCheck(ulong requestId)
     {
-        _sparingId = request;
-        _sparingSince = _ticks;
+        _discardCheckId = requestId;
+        _discardCheckTick = _ticks;
         _requiredLast = _log.Last;
         _requiredApplied = _applied;
-        SendSparingRequests();
+        SendDiscardChecks();
     }
 
     /// <summary>
     /// True if another replica can replace this one as leader: it has everything that this replica had at the time of
-    /// <see cref="AskToBeSpared"/>, and has not recently sent a <see cref="Recall"/> itself.
+    /// <see cref="BeginDiscardCheck"/>, and has not recently sent a <see cref="Recall"/> itself.
     /// </summary>
     public bool CanTakeOver(ReplicaId other) => IsRecent(_caughtUpTick, other) && !IsRecent(_lastRecallTick, other);
 
-    private bool IsRecent(SortedDictionary<ReplicaId, long> times, ReplicaId id) =>
-        times.TryGetValue(id, out long tick) && _ticks - tick < _options.ElectionTicks;
+    private bool IsRecent(SortedDictionary<ReplicaId, long> ticksByReplica, ReplicaId id) =>
+        ticksByReplica.TryGetValue(id, out long tick) && _ticks - tick < _options.ElectionTicks;
 
-    private void HandleSparingReply(RecallReply reply)
+    private void HandleDiscardCheckReply(RecallReply reply)
     {
-        bool isCaughtUp = IsAtLeast(reply.Last, _requiredLast) && reply.Applied >= _requiredApplied;
+        bool isCaughtUp = IsAsUpToDate(reply.Last, _requiredLast) && reply.Applied >= _requiredApplied;
         if (isCaughtUp) { _caughtUpTick[reply.From] = _ticks; }
         else { _caughtUpTick.Remove(reply.From); } // The peer may have lost entries since its last reply.
     }
 
-    private void TickSparing()
+    private void TickDiscardCheck()
     {
-        if (_sparingId != 0 && _ticks % _options.HeartbeatTicks == 0) { SendSparingRequests(); }
+        if (_discardCheckId != 0 && _ticks % _options.HeartbeatTicks == 0) { SendDiscardChecks(); }
     }
 
-    private void SendSparingRequests()
+    private void SendDiscardChecks()
     {
         foreach (ReplicaId voter in _membership.All)
         {
-            if (voter != _id && _membership.IsVoter(voter)) { Send(new Recall(HeaderTo(voter), _sparingId)); }
+            if (voter != _id && _membership.IsVoter(voter)) { Send(new Recall(HeaderTo(voter), _discardCheckId)); }
         }
     }
 }

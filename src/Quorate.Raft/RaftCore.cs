@@ -19,7 +19,7 @@ public sealed partial class RaftCore
     private readonly RaftOptions _options;
     private readonly Prng _random;
     private readonly RaftLog _log;
-    private readonly PersistQueue _persists = new();
+    private readonly PersistQueue _pendingWrites = new();
 
     // Invariant: a candidate or leader has voted for itself, and only the leader has _leader == _id.
     private Role _role = Role.Follower;
@@ -31,7 +31,7 @@ public sealed partial class RaftCore
     // decreases, except in DropUnapplied.
     private LogIndex _commit;
     private LogIndex _applied; // The last index that the host has reported as applied.
-    private LogIndex _handedOut; // The last index returned in Ready.Committed, for the host to apply.
+    private LogIndex _applying; // The last index returned in Ready.Committed, for the host to apply.
     private Membership _membership; // The membership as of _applied.
 
     // Timers, in ticks. On the leader, _electionElapsed times the quorum check and a leadership transfer.
@@ -49,7 +49,7 @@ public sealed partial class RaftCore
     /// <exception cref="ArgumentException">The options are invalid.</exception>
     public RaftCore(ShardId shard, ReplicaId id, RaftOptions options, RaftState state, Prng random)
     {
-        if (options.Problems().FirstOrDefault() is { } problem) { throw new ArgumentException(problem, nameof(options)); }
+        if (options.Validate().FirstOrDefault() is { } problem) { throw new ArgumentException(problem, nameof(options)); }
         Invariant.Holds(!id.IsNone, $"a replica of {shard} has no id");
         _shard = shard;
         _id = id;
@@ -67,19 +67,19 @@ public sealed partial class RaftCore
         _membership = state.Snapshot.Membership;
         _applied = state.Snapshot.Position.Index;
         _commit = LogIndex.Max(state.HardState.Commit, LogIndex.Max(state.Applied, _applied));
-        _handedOut = LogIndex.Max(state.Applied, _applied);
-        Applied(_handedOut);
-        _indexHeld = HeldBy;
-        _roundConfirmed = ConfirmedBy;
+        _applying = LogIndex.Max(state.Applied, _applied);
+        Applied(_applying);
+        _quorumMatchOf = QuorumMatchOf;
+        _confirmedRoundOf = ConfirmedRoundOf;
         _voteOf = VoteOf;
         RandomizeElectionTimeout();
-        BeginRecall(state.Incarnation, state.Promised);
+        BeginRecall(state.Incarnation, state.PermanentVoteFloor);
     }
 
     /// <summary>A copy of the replica's state, for the host and for monitoring.</summary>
     public RaftStatus Status => new(
         _id, _role, _term, _vote, _leader, _commit, _applied, _log.FirstIndex, _log.LastIndex, _membership, _transferee,
-        [.. _peers.Where(peer => peer.Id != _id && peer.RemovalAge == 0).Select(static peer => peer.View())]);
+        [.. _peers.Where(peer => peer.Id != _id && peer.RemovalAge == 0).Select(static peer => peer.ToStatus())]);
 
     /// <summary>The current role.</summary>
     public Role Role => _role;
@@ -100,7 +100,7 @@ public sealed partial class RaftCore
     public LogIndex Commit => _commit;
 
     /// <summary>The highest commit index that this replica has seen. Its log may not reach that index yet.</summary>
-    public LogIndex HeardCommit => LogIndex.Max(_commit, _maxSeenCommit);
+    public LogIndex MaxSeenCommit => LogIndex.Max(_commit, _maxSeenCommit);
 
     /// <summary>The index of the last entry in the log.</summary>
     public LogIndex LastIndex => _log.LastIndex;
@@ -121,8 +121,8 @@ public sealed partial class RaftCore
     public IReadOnlyList<LogEntry> Tail(int maxEntries)
     {
         var entries = new List<LogEntry>();
-        long held = LastIndex - _log.Compacted.Index;
-        _log.CopyTo(entries, _log.FirstIndex + (int)Math.Max(0, held - maxEntries), LastIndex);
+        long entryCount = LastIndex - _log.Compacted.Index;
+        _log.CopyTo(entries, _log.FirstIndex + (int)Math.Max(0, entryCount - maxEntries), LastIndex);
         return entries;
     }
 
@@ -161,22 +161,22 @@ public sealed partial class RaftCore
 
         // A restarted replica does not vote until it has checked whether its disk lost an earlier vote (Recall.md).
         if (message is RequestVote && IsRecalling) { return; }
-        if (message is RequestVote { IsTransfer: false } withheld && IsVoteWithheld)
+        if (message is RequestVote { IsTransfer: false } ignored && IsInLeaderLease)
         {
             Probes.VoteWithheld.Hit();
-            if (withheld.IsPreVote && !_membership.Contains(message.From))
+            if (ignored.IsPreVote && !_membership.Contains(message.From))
             {
                 // The sender may have been removed without learning of it, and would otherwise ask forever.
                 Probes.NonMemberAnswered.Hit();
-                Send(RefuseAsRemoved(withheld));
+                Send(RejectVoteAfterRemoval(ignored));
             }
 
             return;
         }
 
         // A pre-vote request and its grant carry a future term, which the receiver must not adopt (thesis, 9.6).
-        bool announcesTerm = message is not (RequestVote { IsPreVote: true } or RequestVoteReply { IsPreVote: true, Granted: true });
-        if (message.Term > _term && announcesTerm)
+        bool carriesRealTerm = message is not (RequestVote { IsPreVote: true } or RequestVoteReply { IsPreVote: true, Granted: true });
+        if (message.Term > _term && carriesRealTerm)
         {
             ReplicaId successor =
                 message is RequestVote { IsTransfer: true } && !_leader.IsNone ? message.From : _transferee;
@@ -184,22 +184,22 @@ public sealed partial class RaftCore
             _successor = successor;
         }
 
-        if (message.IsFromLeader) { AcknowledgeLeader(message); }
+        if (message.IsFromLeader) { FollowLeader(message); }
         switch (message)
         {
             case RequestVote request: HandleVoteRequest(request); break;
             case AppendEntries append: HandleAppend(append); break;
             case Heartbeat heartbeat: HandleHeartbeat(heartbeat); break;
             case InstallSnapshot install: HandleSnapshot(install.Header, install.Snapshot); break;
-            case TimeoutNow now: CampaignForTransfer(now.Pins); break;
-            case ReadIndexReply reply: _reads.Answered(new ReadState(reply.Context, reply.Index)); break;
+            case TimeoutNow timeoutNow: CampaignForTransfer(timeoutNow.PinsLeader); break;
+            case ReadIndexReply reply: _reads.AddResult(new ReadState(reply.Context, reply.Index)); break;
             case RequestVoteReply reply: HandleVoteReply(reply); break;
-            case AppendEntriesReply or HoldsUncounted or HeartbeatReply or TransferRequest or ReadIndexRequest when _role != Role.Leader: break;
+            case AppendEntriesReply or NonQuorumAck or HeartbeatReply or TransferRequest or ReadIndexRequest when _role != Role.Leader: break;
             case AppendEntriesReply reply: HandleAppendReply(reply); break;
-            case HoldsUncounted holds: HandleAcknowledgement(holds.From, holds.Index, counts: false); break;
+            case NonQuorumAck ack: HandleAcknowledgement(ack.From, ack.Index, countsForQuorum: false); break;
             case HeartbeatReply reply: HandleHeartbeatReply(reply); break;
             case TransferRequest request: TransferLeadership(request.Transferee); break;
-            case ReadIndexRequest request: _reads.Wait(new WaitingRead(request.From, request.Context)); break;
+            case ReadIndexRequest request: _reads.Enqueue(new WaitingRead(request.From, request.Context)); break;
             default: throw Invariant.Unreachable(message);
         }
     }
@@ -210,7 +210,7 @@ public sealed partial class RaftCore
         _ticks++;
         _electionElapsed++;
         TickRecall();
-        TickSparing();
+        TickDiscardCheck();
         if (_role == Role.Leader)
         {
             TickLeader();
@@ -258,10 +258,10 @@ public sealed partial class RaftCore
     /// This does not disrupt a healthy leader, because with CheckQuorum the replicas that still hear from it do not
     /// grant the pre-vote. Without PreVote, the call has no effect.
     /// </summary>
-    public void LeaderUnreachable()
+    public void ReportLeaderUnreachable()
     {
         if (_role != Role.Follower || _leader.IsNone || !_options.PreVote) { return; }
-        _unreachable = (_term, _leader);
+        _unreachableLeader = (_term, _leader);
         ForgetLeader();
         _electionTimeout = (int)Math.Min(_electionTimeout, _electionElapsed + 1 + _random.Below(3 * _options.HeartbeatTicks));
     }
@@ -281,14 +281,15 @@ public sealed partial class RaftCore
                 SendAfterPersist(new AppendEntriesReply(HeaderTo(message.From), false, LogIndex.Zero, LogPosition.Zero));
                 break;
             case RequestVote request:
-                SendAfterPersist(new RequestVoteReply(HeaderTo(message.From), request.IsPreVote, false, Committed));
+                SendAfterPersist(
+                    new RequestVoteReply(HeaderTo(message.From), request.IsPreVote, false, CommitPosition));
                 break;
             default: break;
         }
     }
 
     /// <summary>Follows the sender of a message that only the leader of the current term can send.</summary>
-    private void AcknowledgeLeader(RaftMessage message)
+    private void FollowLeader(RaftMessage message)
     {
         // Election safety (Raft paper, figure 3): at most one leader per term.
         Invariant.Holds(_role != Role.Leader, $"{message.From} leads term {_term}, and so do we");
@@ -328,7 +329,7 @@ public sealed partial class RaftCore
         _successor = ReplicaId.None;
         _pendingMembership = LogIndex.Zero;
         _uncommittedBytes = 0;
-        _reads.Drop(_id);
+        _reads.DropAll(_id);
         RandomizeElectionTimeout();
     }
 

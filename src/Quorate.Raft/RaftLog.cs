@@ -6,7 +6,7 @@ namespace Quorate.Raft;
 
 /// <summary>
 /// A replica's log. All entries after the compacted prefix are in memory. The log also tracks which entries were handed
-/// to the host, the caller of <see cref="RaftCore"/>, to persist (<see cref="Saved"/>) and which are on disk
+/// to the host, the caller of <see cref="RaftCore"/>, to persist (<see cref="Submitted"/>) and which are on disk
 /// (<see cref="Durable"/>).
 /// </summary>
 /// <remarks>
@@ -27,7 +27,7 @@ internal sealed class RaftLog
     {
         Compacted = compacted;
         foreach (LogEntry entry in entries) { Append(entry); }
-        Saved = LastIndex;
+        Submitted = LastIndex;
         Durable = LastIndex;
     }
 
@@ -46,7 +46,7 @@ internal sealed class RaftLog
     /// <summary>
     /// The last index handed to the host to persist. Invariant: Compacted.Index &lt;= Submitted &lt;= LastIndex.
     /// </summary>
-    public LogIndex Saved { get; private set; }
+    public LogIndex Submitted { get; private set; }
 
     /// <summary>
     /// The last index up to which the disk matches this log, or 0 while a received snapshot is not yet durable.
@@ -100,7 +100,7 @@ internal sealed class RaftLog
             _count--;
         }
 
-        Saved = LogIndex.Min(Saved, index);
+        Submitted = LogIndex.Min(Submitted, index);
         Durable = LogIndex.Min(Durable, index);
         _lastSlice = [];
     }
@@ -109,7 +109,7 @@ internal sealed class RaftLog
     public void Compact(LogIndex index)
     {
         if (index <= Compacted.Index) { return; }
-        Invariant.Holds(index <= Saved, $"compacting up to {index}, given to disk up to {Saved}");
+        Invariant.Holds(index <= Submitted, $"compacting up to {index}, given to disk up to {Submitted}");
         LogPosition compacted = At(index).Position;
         for (long drop = index - Compacted.Index; drop > 0; drop--)
         {
@@ -133,24 +133,24 @@ internal sealed class RaftLog
         Bytes = 0;
         _lastSlice = [];
         Compacted = snapshot;
-        Saved = snapshot.Index;
+        Submitted = snapshot.Index;
         Durable = LogIndex.Zero;
     }
 
     /// <summary>
-    /// Fills the list with the entries after <see cref="Saved"/>, and marks them as handed to the host.
+    /// Fills the list with the entries after <see cref="Submitted"/>, and marks them as handed to the host.
     /// </summary>
-    public void TakeUnsaved(List<LogEntry> unsaved)
+    public void TakeUnsubmitted(List<LogEntry> unsubmitted)
     {
-        unsaved.Clear();
-        CopyTo(unsaved, Saved.Next, LastIndex);
-        Saved = LastIndex;
+        unsubmitted.Clear();
+        CopyTo(unsubmitted, Submitted.Next, LastIndex);
+        Submitted = LastIndex;
     }
 
     /// <summary>Records that the entries up to <paramref name="index"/> are durable.</summary>
     public void PersistedTo(LogIndex index)
     {
-        Invariant.Holds(index <= Saved, $"persisted up to {index}, given to disk up to {Saved}");
+        Invariant.Holds(index <= Submitted, $"persisted up to {index}, given to disk up to {Submitted}");
         Durable = LogIndex.Max(Durable, index);
     }
 
@@ -174,7 +174,7 @@ internal sealed class RaftLog
     /// <param name="to">The last index to consider.</param>
     /// <param name="maxBytes">The limit on the total payload size.</param>
     /// <param name="bytes">The total payload size of the prefix.</param>
-    public LogIndex LastWithin(LogIndex from, LogIndex to, long maxBytes, out long bytes)
+    public LogIndex LastIndexWithinBytes(LogIndex from, LogIndex to, long maxBytes, out long bytes)
     {
         bytes = 0;
         LogIndex next = from;
@@ -199,7 +199,7 @@ internal sealed class RaftLog
     /// <paramref name="term"/>. If another log has that term at that index, the two logs cannot match after the result
     /// (Raft paper, end of 5.3). The search stops at the compacted index. Before that index, the returned term is zero.
     /// </summary>
-    public LogPosition LastAtMost(LogIndex index, Term term)
+    public LogPosition FindConflictByTerm(LogIndex index, Term term)
     {
         index = LogIndex.Min(index, LastIndex);
         while (index > Compacted.Index && At(index).Term > term) { index = index.Previous; }

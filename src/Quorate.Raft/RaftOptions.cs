@@ -43,7 +43,7 @@ public sealed record RaftOptions
     public bool CheckQuorum { get; init; } = true;
 
     /// <summary>Returns an error message for each invalid option.</summary>
-    public IEnumerable<string> Problems()
+    public IEnumerable<string> Validate()
     {
         if (HeartbeatTicks < 1) { yield return $"raft.heartbeatTicks is {HeartbeatTicks}; the least is 1."; }
         if (MaxAppendBytes < 4096) { yield return $"raft.maxAppendBytes is {MaxAppendBytes}; the least is 4096."; }

@@ -33,9 +33,9 @@ public sealed record RaftState(HardState HardState, SnapshotMeta Snapshot, Immut
     /// <summary>
     /// The last position of a log that this replica discarded because its files were corrupt, or zero. The replica
     /// votes for no candidate whose log ends before this position (Sparing.md), unless a recovery calls
-    /// <see cref="RaftCore.WaivePromises"/>.
+    /// <see cref="RaftCore.WaiveVoteFloor"/>.
     /// </summary>
-    public LogPosition Promised { get; init; }
+    public LogPosition PermanentVoteFloor { get; init; }
 
     /// <summary>The state of a replica that joins an existing group and waits for a snapshot.</summary>
     public static readonly RaftState Joining = new(default, new SnapshotMeta(LogPosition.Zero, Membership.Empty), [], default);

@@ -20,13 +20,13 @@ internal readonly record struct ReadRound(ulong Number, LogIndex Index, int Coun
 /// </summary>
 internal sealed class ReadRounds
 {
-    private readonly Queue<ReadRound> _open = [];
+    private readonly Queue<ReadRound> _openRounds = [];
     private readonly Queue<WaitingRead> _reads = []; // The reads of the open rounds, then those waiting for a round.
-    private List<ReadState> _answered = [];
-    private List<ReadState> _takenAnswered = [];
-    private List<ulong> _refused = [];
-    private List<ulong> _takenRefused = [];
-    private int _inRounds; // The number of reads in the open rounds. Invariant: at most _reads.Count.
+    private List<ReadState> _results = [];
+    private List<ReadState> _takenResults = [];
+    private List<ulong> _dropped = [];
+    private List<ulong> _takenDropped = [];
+    private int _readsInOpenRounds; // The number of reads in the open rounds. Invariant: at most _reads.Count.
 
     /// <summary>
     /// The number of the newest round. It only increases, so a late confirmation cannot count for a newer round.
@@ -36,29 +36,29 @@ internal sealed class ReadRounds
     /// <summary>
     /// The newest unconfirmed round, or 0. Every heartbeat repeats it, because heartbeats can be lost.
     /// </summary>
-    public ulong OpenRound => _open.Count == 0 ? 0 : LastRound;
+    public ulong OpenRound => _openRounds.Count == 0 ? 0 : LastRound;
 
     /// <summary>True if reads wait for a round to start.</summary>
-    public bool HasWaiting => _reads.Count > _inRounds;
+    public bool HasWaiting => _reads.Count > _readsInOpenRounds;
 
     /// <summary>True if results are queued for the host.</summary>
-    public bool HasOutput => _answered.Count + _refused.Count > 0;
+    public bool HasOutput => _results.Count + _dropped.Count > 0;
 
     /// <summary>Queues a read for the next round.</summary>
-    public void Wait(WaitingRead read) => _reads.Enqueue(read);
+    public void Enqueue(WaitingRead read) => _reads.Enqueue(read);
 
     /// <summary>Queues the result of a local read for the host.</summary>
-    public void Answered(ReadState read) => _answered.Add(read);
+    public void AddResult(ReadState read) => _results.Add(read);
 
     /// <summary>Queues a local read as dropped.</summary>
-    public void Refuse(ulong context) => _refused.Add(context);
+    public void AddDropped(ulong context) => _dropped.Add(context);
 
     /// <summary>Starts a round for all waiting reads.</summary>
     public void StartRound(LogIndex commit)
     {
         LastRound++;
-        _open.Enqueue(new ReadRound(LastRound, commit, _reads.Count - _inRounds));
-        _inRounds = _reads.Count;
+        _openRounds.Enqueue(new ReadRound(LastRound, commit, _reads.Count - _readsInOpenRounds));
+        _readsInOpenRounds = _reads.Count;
     }
 
     /// <summary>
@@ -68,14 +68,15 @@ internal sealed class ReadRounds
     public bool TryConfirm(ulong confirmed, out ReadRound round)
     {
         round = default;
-        return _open.TryPeek(out ReadRound oldest) && oldest.Number <= confirmed && _open.TryDequeue(out round);
+        return _openRounds.TryPeek(out ReadRound oldest) && oldest.Number <= confirmed
+            && _openRounds.TryDequeue(out round);
     }
 
     /// <summary>Removes the next read of the confirmed round.</summary>
     public WaitingRead TakeConfirmed()
     {
-        Invariant.Holds(_inRounds > 0, $"a read is confirmed, but all {_reads.Count} still wait for a round");
-        _inRounds--;
+        Invariant.Holds(_readsInOpenRounds > 0, $"a read is confirmed, but all {_reads.Count} still wait for a round");
+        _readsInOpenRounds--;
         return _reads.Dequeue();
     }
 
@@ -83,24 +84,24 @@ internal sealed class ReadRounds
     /// Drops all pending reads when leadership ends. Local reads are reported as dropped, and followers retry theirs
     /// after a timeout.
     /// </summary>
-    public void Drop(ReplicaId self)
+    public void DropAll(ReplicaId self)
     {
         foreach (WaitingRead read in _reads)
         {
-            if (read.From == self) { _refused.Add(read.Context); }
+            if (read.From == self) { _dropped.Add(read.Context); }
         }
 
-        _open.Clear();
+        _openRounds.Clear();
         _reads.Clear();
-        _inRounds = 0;
+        _readsInOpenRounds = 0;
     }
 
     /// <summary>Takes the results for the host. The spans are valid until the next call.</summary>
-    public void TakeOutput(out ReadOnlySpan<ReadState> answered, out ReadOnlySpan<ulong> refused)
+    public void TakeOutput(out ReadOnlySpan<ReadState> results, out ReadOnlySpan<ulong> dropped)
     {
-        RaftCore.SwapBuffers(ref _answered, ref _takenAnswered);
-        RaftCore.SwapBuffers(ref _refused, ref _takenRefused);
-        answered = CollectionsMarshal.AsSpan(_takenAnswered);
-        refused = CollectionsMarshal.AsSpan(_takenRefused);
+        RaftCore.SwapBuffers(ref _results, ref _takenResults);
+        RaftCore.SwapBuffers(ref _dropped, ref _takenDropped);
+        results = CollectionsMarshal.AsSpan(_takenResults);
+        dropped = CollectionsMarshal.AsSpan(_takenDropped);
     }
 }

@@ -28,22 +28,23 @@ internal enum ClusterRecordsState : byte
 /// </summary>
 /// <param name="State">Whether this group stores the records.</param>
 /// <param name="ClusterGroupVoters">The initial voters of the cluster group; empty before the move begins.</param>
-internal sealed record ClusterRecordsPlace(ClusterRecordsState State, ImmutableArray<ReplicaPlace> ClusterGroupVoters)
+internal sealed record ClusterRecordsLocation(
+    ClusterRecordsState State, ImmutableArray<ReplicaLocation> ClusterGroupVoters)
 {
     private const byte Format = 1;
 
     /// <summary>The value for a group whose store has no such record.</summary>
-    public static ClusterRecordsPlace InitiallyOf(ShardId shard) => new(shard == ShardId.Cluster ? ClusterRecordsState.Awaited : ClusterRecordsState.Kept, []);
+    public static ClusterRecordsLocation InitialFor(ShardId shard) => new(shard == ShardId.Cluster ? ClusterRecordsState.Awaited : ClusterRecordsState.Kept, []);
 
     /// <summary>Reads the record from the group's store.</summary>
-    public static ClusterRecordsPlace Read(ShardId shard, IStoreReader store)
+    public static ClusterRecordsLocation Read(ShardId shard, IStoreReader store)
     {
-        if (!store.TryGet(HostRecords.ClusterKey, out ReadOnlySpan<byte> record)) { return InitiallyOf(shard); }
+        if (!store.TryGet(HostRecords.ClusterKey, out ReadOnlySpan<byte> record)) { return InitialFor(shard); }
         var reader = new ByteReader(record);
         byte format = reader.U8();
         var state = (ClusterRecordsState)reader.U8();
-        ImmutableArray<ReplicaPlace>.Builder voters =
-            ImmutableArray.CreateBuilder<ReplicaPlace>(reader.Count(reader.Remaining / 16));
+        ImmutableArray<ReplicaLocation>.Builder voters =
+            ImmutableArray.CreateBuilder<ReplicaLocation>(reader.Count(reader.Remaining / 16));
         while (voters.Count < voters.Capacity) { voters.Add(new(new(reader.U64()), new(reader.U64()))); }
         Invariant.Holds(reader.AtEnd && format == Format, $"{shard}: the place of the cluster's records has {record.Length} bytes, format {format}");
         return new(state, voters.MoveToImmutable());

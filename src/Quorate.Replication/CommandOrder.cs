@@ -12,11 +12,11 @@ public class CommandOrder
     public bool IsBroken => _isBroken;
 
     /// <summary>The sequence number of the last command that was admitted; 0 once it is applied.</summary>
-    internal ulong Last { get; set; }
+    internal ulong LastSequence { get; set; }
 
     /// <summary>Commands that wait for admission, oldest first.</summary>
-    internal Queue<ProposeRequest> Held { get; } = [];
+    internal Queue<ProposeRequest> AwaitingAdmission { get; } = [];
 
     /// <summary>Reports that a command has failed. Any thread.</summary>
-    public void Break() => _isBroken = true;
+    public void MarkBroken() => _isBroken = true;
 }

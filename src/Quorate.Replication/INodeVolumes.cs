@@ -39,12 +39,12 @@ public readonly record struct MemberDisk(long TotalBytes, long FreeBytes, bool R
 {
     /// <summary>How urgently garbage must be freed there.</summary>
     public SpaceLevel Level =>
-        FreeBytes < 3 * Reserve ? SpaceLevel.Scarce
-        : FreeBytes < Math.Min(TotalBytes / 2, Math.Max(8 * Reserve, TotalBytes / 20)) ? SpaceLevel.Low
+        FreeBytes < 3 * ReservedBytes ? SpaceLevel.Scarce
+        : FreeBytes < Math.Min(TotalBytes / 2, Math.Max(8 * ReservedBytes, TotalBytes / 20)) ? SpaceLevel.Low
         : SpaceLevel.Plenty;
 
     // Below this, a server refuses writes.
-    private long Reserve => Math.Min(256L * 1024 * 1024, TotalBytes / 10);
+    private long ReservedBytes => Math.Min(256L * 1024 * 1024, TotalBytes / 10);
 }
 
 /// <summary>
@@ -76,7 +76,7 @@ public interface INodeVolumes
 
     /// <summary>
     /// The volume's entry in the placement map; null if there is no such volume. Any replica in
-    /// <see cref="ShardPlacements.Wanted"/> may have files, also one that is leaving.
+    /// <see cref="ShardPlacements.Desired"/> may have files, also one that is leaving.
     /// </summary>
     ShardPlacements? PlacementsOf(ShardId volume);
 
@@ -93,13 +93,13 @@ public interface INodeVolumes
     /// The <see cref="ChunkGate"/> of a shard that holds an object index. Null unless this node has a standby replica
     /// of that shard, which is a non-voting replica in another region.
     /// </summary>
-    ChunkGate? GateOf(ShardId index) => null;
+    ChunkGate? ChunkGateOf(ShardId index) => null;
 
     /// <summary>Registers the function that measures how far the files of standby replicas lag.</summary>
     /// <param name="lagOf">
     /// Returns a volume's lag in seconds, or null until it has been copied once. It is called on any thread.
     /// </param>
-    void MeasureCopiesWith(Func<ShardId, double?> lagOf)
+    void SetStandbyLagProvider(Func<ShardId, double?> lagOf)
     {
     }
 

@@ -12,7 +12,7 @@ namespace Quorate.Replication;
 /// <param name="Voters">
 /// The initial voters. Empty on a node that joins later, which learns the membership from the leader.
 /// </param>
-public sealed record ShardDescriptor(ShardId Shard, int Machine, ImmutableArray<ReplicaPlace> Voters)
+public sealed record ShardDescriptor(ShardId Shard, int Machine, ImmutableArray<ReplicaLocation> Voters)
 {
     /// <summary>The shard's hash slots, if its keyspace is sharded. Default: all keys.</summary>
     public SlotRange Slots { get; init; }
@@ -123,13 +123,13 @@ public sealed record NodeConfig
     /// True if one voter of each new group campaigns until a quorum answers. Default: false; the groups of
     /// <see cref="Bootstrap"/> then wait for an election timeout, and a voter of the others tries once.
     /// </summary>
-    public bool ElectsAtOnce { get; init; }
+    public bool CampaignsOnCreation { get; init; }
 
     /// <summary>
     /// True if a member keeps transferring its leaderships while its disk is nearly full. Default: true. It is false in
     /// the simulator's recorded seeds.
     /// </summary>
-    public bool HandsOverWhileFull { get; init; } = true;
+    public bool TransfersLeadershipWhileFull { get; init; } = true;
 
     /// <summary>
     /// The maximum bytes of commands in one entry. A larger command gets its own entry. Default: 1 MiB.
@@ -151,7 +151,7 @@ public sealed record NodeConfig
     /// The bytes per second that a shard's leader proposes once flushes or compactions begin to fall behind. The rate
     /// drops to an eighth as they fall further behind. Default: 16 MiB.
     /// </summary>
-    public long SlowedWriteBytes { get; init; } = 16L * 1024 * 1024;
+    public long ThrottledBytesPerSecond { get; init; } = 16L * 1024 * 1024;
 
     /// <summary>The maximum number of pending reads per shard. Further reads are refused. Default: 100,000.</summary>
     public int MaxWaitingReads { get; init; } = 100_000;
@@ -187,7 +187,7 @@ public sealed record NodeConfig
     /// The interval between consistency checks if the state machine has discarded data since the last one. Default: 0,
     /// never.
     /// </summary>
-    public long ForgottenCheckTicks { get; init; }
+    public long CheckTicksAfterDiscard { get; init; }
 
     /// <summary>Whether each replica requests a consistency check after it starts. Default: false.</summary>
     public bool ChecksAtStart { get; init; }
@@ -207,13 +207,13 @@ public sealed record NodeConfig
     /// The ticks for which a replica must have slept (been quiescent) before it closes its files and releases its
     /// caches. Default: 1,000 (10 s).
     /// </summary>
-    public long RestTicks { get; init; } = 1_000;
+    public long IdleCloseTicks { get; init; } = 1_000;
 
     /// <summary>
     /// The ticks between two checks for garbage in a shard's files, or a fifth of that while the disk is nearly full.
     /// Default: 1,000 (10 s).
     /// </summary>
-    public long GarbageTicks { get; init; } = 1_000;
+    public long GarbageCheckTicks { get; init; } = 1_000;
 
     /// <summary>The ticks of sleep after which a replica flushes its memtable. Default: 60,000 (ten minutes).</summary>
     public long FlushAsleepTicks { get; init; } = 60_000;
@@ -222,9 +222,9 @@ public sealed record NodeConfig
     /// Runs independent actions, returns when all are done, and rethrows a failure. A host with threads may run them in
     /// parallel. Default: sequentially.
     /// </summary>
-    public Action<IReadOnlyList<Action>> RunInParallel { get; init; } = static works =>
+    public Action<IReadOnlyList<Action>> RunInParallel { get; init; } = static actions =>
     {
-        foreach (Action work in works) { work(); }
+        foreach (Action work in actions) { work(); }
     };
 
     /// <summary>
@@ -258,7 +258,7 @@ public sealed record NodeConfig
     /// For the simulator, whose nodes exist before they become members: returns the id of the next member to add, which
     /// must never have been used. Default: null, ids are random.
     /// </summary>
-    public Func<NodeId>? FreshNode { get; init; }
+    public Func<NodeId>? NewNodeId { get; init; }
 
     /// <summary>The size of a snapshot chunk on the wire. Default: 256 KiB.</summary>
     public int SnapshotChunkBytes { get; init; } = 256 * 1024;
@@ -314,7 +314,7 @@ public abstract class ProposeRequest
     public required ShardId Shard { get; set; }
 
     /// <summary>
-    /// The command. It is not copied, so it must not change until completion, or ever if <see cref="IsHeld"/>.
+    /// The command. It is not copied, so it must not change until completion, or ever if <see cref="IsStillReferenced"/>.
     /// </summary>
     public required ReadOnlyMemory<byte> Command { get; set; }
 
@@ -322,7 +322,7 @@ public abstract class ProposeRequest
     /// True if the node's queues still refer to this request or its command, as they do if it was resent while its
     /// entry was being applied. The caller must then reuse neither. Valid within <see cref="Complete"/>.
     /// </summary>
-    public bool IsHeld => IsQueued || Copies > 0;
+    public bool IsStillReferenced => IsQueued || LeaderQueueReferences > 0;
 
     /// <summary>
     /// The index of the entry that held the command; zero if none did or it is unknown. Valid within
@@ -369,10 +369,10 @@ public abstract class ProposeRequest
     internal bool IsQueued { get; set; }
 
     // The number of copies of the command in the leader's queues.
-    internal int Copies { get; set; }
+    internal int LeaderQueueReferences { get; set; }
 
     // The sequence number of its predecessor in its order; 0 once that is applied.
-    internal ulong After { get; set; }
+    internal ulong Predecessor { get; set; }
 
     // The sequence number of the next request in its order; 0 if there is none yet.
     internal ulong Successor { get; set; }
@@ -384,7 +384,7 @@ public abstract class ProposeRequest
     // effect.
     internal void Reject(RequestOutcome outcome)
     {
-        Order?.Break();
+        Order?.MarkBroken();
         Complete(outcome, default);
     }
 }
@@ -427,7 +427,7 @@ public abstract class ReadRequest
 }
 
 /// <summary>A pending leadership transfer. The node calls <see cref="Complete"/> at most once, on its loop.</summary>
-public abstract class HandOverRequest
+public abstract class LeadershipTransferRequest
 {
     /// <summary>The shard.</summary>
     public required ShardId Shard { get; init; }
@@ -453,7 +453,7 @@ public abstract class NodeJob
     public abstract string Name { get; }
 
     /// <summary>True for a compaction. Nothing waits for it yet, so requests and other jobs have priority.</summary>
-    public virtual bool IsMerge => false;
+    public virtual bool IsCompaction => false;
 
     /// <summary>The index of the loop to which the job returns.</summary>
     public int Loop { get; internal set; }
@@ -482,10 +482,10 @@ public sealed record NodeEvent(ShardId Shard, string Name, string Detail)
     /// <summary>
     /// The event name for when a peer ignores this node, because it has recorded another data directory for it.
     /// </summary>
-    public const string Disowned = "disowned";
+    public const string DirectoryMismatch = "disowned";
 
     /// <summary>The event name for when a forced recovery has declared this node lost, so that it must stop.</summary>
-    public const string GivenUp = "given-up";
+    public const string DeclaredLost = "given-up";
 
     /// <summary>True if an operator should look at once: data differs, or was lost by a disk.</summary>
     public bool IsAlarming { get; init; }
@@ -507,7 +507,7 @@ public readonly record struct CheckCounts(long Rounds, long Mismatches, long Und
 /// </remarks>
 public sealed record ShardStatus(
     ShardId Shard, ReplicaId Replica, Role Role, Term Term, ReplicaId Leader, NodeId LeaderNode, LogIndex Commit,
-    LogIndex Applied, LogIndex LastIndex, bool IsLearner, long DiskBytes, ImmutableArray<ReplicaPlace> Members)
+    LogIndex Applied, LogIndex LastIndex, bool IsLearner, long DiskBytes, ImmutableArray<ReplicaLocation> Members)
 {
     /// <summary>The size of the obsolete files that open reads still pin.</summary>
     public long HeldBytes { get; init; }

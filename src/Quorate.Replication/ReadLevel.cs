@@ -62,13 +62,13 @@ public readonly record struct ReadLevel
     public static ReadLevel Session(SessionToken seen, Func<IReadView, ulong>? position = null) => new(ReadKind.Session, 0, seen, position);
 
     /// <summary>True if the view provably has everything that the session has seen of this shard.</summary>
-    internal bool IsIn(IReadView view, ShardId shard, KeyspaceList known) =>
-        Seen!.TryGetPosition(shard, known, out ulong minimum) && (minimum == 0 || (Position?.Invoke(view) ?? view.AppliedIndex.Value) >= minimum);
+    internal bool IsSatisfiedBy(IReadView view, ShardId shard, KeyspaceList keyspaces) =>
+        Seen!.TryGetPosition(shard, keyspaces, out ulong minimum) && (minimum == 0 || (Position?.Invoke(view) ?? view.AppliedIndex.Value) >= minimum);
 }
 
 /// <summary>The consistency level at which a read was served: the requested one or a stronger one.</summary>
 /// <param name="Kind">The level.</param>
-/// <param name="Behind">
+/// <param name="Staleness">
 /// For a bounded read: the upper bound on the view's staleness, in milliseconds or in entries.
 /// </param>
-public readonly record struct ServedLevel(ReadKind Kind, long Behind);
+public readonly record struct ServedLevel(ReadKind Kind, long Staleness);

@@ -38,16 +38,16 @@ public sealed class SessionToken(ImmutableArray<(ShardId Shard, ulong Position)>
 
     /// <summary>Finds the position that a view of a shard must have reached.</summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="known">The keyspaces that this node knows.</param>
+    /// <param name="keyspaces">The keyspaces that this node knows.</param>
     /// <param name="minimum">The minimum position.</param>
     /// <returns>False if no position of the view can prove that it has what the session has seen.</returns>
-    internal bool TryGetPosition(ShardId shard, KeyspaceList known, out ulong minimum)
+    internal bool TryGetPosition(ShardId shard, KeyspaceList keyspaces, out ulong minimum)
     {
         minimum = 0;
-        if (known.IsDeleted(shard) || IsAheadOf(known)) { return false; }
-        foreach ((ShardId named, ulong position) in Seen)
+        if (keyspaces.IsDeleted(shard) || IsAheadOf(keyspaces)) { return false; }
+        foreach ((ShardId seenShard, ulong position) in Seen)
         {
-            if (named != shard) { continue; }
+            if (seenShard != shard) { continue; }
             minimum = position;
             return true;
         }
@@ -58,11 +58,11 @@ public sealed class SessionToken(ImmutableArray<(ShardId Shard, ulong Position)>
     /// <summary>
     /// True if the token names a shard that this node does not know yet. The data may have moved there.
     /// </summary>
-    internal bool IsAheadOf(KeyspaceList known)
+    internal bool IsAheadOf(KeyspaceList keyspaces)
     {
-        foreach ((ShardId named, _) in Seen)
+        foreach ((ShardId seenShard, _) in Seen)
         {
-            if (named != ShardId.Cluster && named.Value >= known.Next.Value) { return true; }
+            if (seenShard != ShardId.Cluster && seenShard.Value >= keyspaces.Next.Value) { return true; }
         }
 
         return false;

@@ -7,7 +7,7 @@ namespace Quorate.Replication;
 /// The desired state of the cluster's shards, as far as this node has applied it. A group's own log defines its current
 /// membership, and its leader moves that towards this map. The map is immutable, so any thread may read it.
 /// </summary>
-/// <param name="Keeper">
+/// <param name="MapShard">
 /// The shard whose Raft group stores the map: the cluster group, or the first shard before that group exists.
 /// </param>
 /// <param name="Keyspaces">All keyspaces except <c>default</c>.</param>
@@ -17,34 +17,34 @@ namespace Quorate.Replication;
 /// </param>
 /// <param name="Members">The members of the cluster.</param>
 /// <param name="AsOf">The index in the map shard's log as of which the map holds.</param>
-public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementTable? Placements, ImmutableArray<Placement> Members, LogIndex AsOf)
+public sealed record ShardMap(ShardId MapShard, KeyspaceList Keyspaces, PlacementTable? Placements, ImmutableArray<Placement> Members, LogIndex AsOf)
 {
     /// <summary>The map of a node that has applied nothing.</summary>
     public static readonly ShardMap Empty = new(ShardId.First, KeyspaceList.Empty, null, [], LogIndex.Zero);
 
     /// <summary>The shard's desired and leaving replicas; default if the map does not control the shard.</summary>
-    public ImmutableArray<Placement> WantedOf(ShardId shard) =>
-        shard == Keeper ? default
-        : Placements is not null ? Placements.Find(shard)?.Wanted ?? default
+    public ImmutableArray<Placement> DesiredReplicasOf(ShardId shard) =>
+        shard == MapShard ? default
+        : Placements is not null ? Placements.Find(shard)?.Desired ?? default
         : shard == ShardId.First || shard == ShardId.Cluster || Keyspaces.Find(shard) is not null ? Members : default;
 
     /// <summary>
     /// True if only the map decides which replicas the shard has. A peer's message then never creates one.
     /// </summary>
-    public bool Places(ShardId shard) => Placements is not null && (shard == ShardId.First || Keyspaces.Find(shard) is not null);
+    public bool ControlsPlacementOf(ShardId shard) => Placements is not null && (shard == ShardId.First || Keyspaces.Find(shard) is not null);
 
     /// <summary>
     /// The id of the replica that a node must create on its own; none if it should not hold the shard.
     /// </summary>
-    public ReplicaId ReplicaOn(NodeId node, ShardId shard)
+    public ReplicaId ReplicaToCreateOn(NodeId node, ShardId shard)
     {
-        ReplicaId first = Keyspaces.Find(shard)?.VotersOf(shard).FirstOrDefault(voter => voter.Node == node).Replica ?? ReplicaId.None;
-        if (Placements is null) { return first; }
-        ShardPlacements? placed = Placements.Find(shard);
+        ReplicaId initialVoter = Keyspaces.Find(shard)?.VotersOf(shard).FirstOrDefault(voter => voter.Node == node).Replica ?? ReplicaId.None;
+        if (Placements is null) { return initialVoter; }
+        ShardPlacements? placements = Placements.Find(shard);
 
         // An initial voter counts from the start, even if it is due to leave before its node learns of it. The group
         // may need its vote to remove it.
-        return placed?.On(node)?.Replica ?? (placed?.PartOf(first) is not null && IsMember(node) ? first : ReplicaId.None);
+        return placements?.DesiredOn(node)?.Replica ?? (placements?.DesiredRoleOf(initialVoter) is not null && IsMember(node) ? initialVoter : ReplicaId.None);
     }
 
     /// <summary>
@@ -52,19 +52,19 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
     /// </summary>
     /// <param name="shard">The shard.</param>
     /// <param name="withStandbys">True to include the non-voting replicas of standby members.</param>
-    public ImmutableArray<NodeId> HoldersOf(ShardId shard, bool withStandbys = false)
+    public ImmutableArray<NodeId> NodesHosting(ShardId shard, bool withStandbys = false)
     {
-        if ((withStandbys ? Placements?.Find(shard) : Placements?.FindServing(shard)) is not { } placed)
+        if ((withStandbys ? Placements?.Find(shard) : Placements?.FindWithoutStandby(shard)) is not { } placements)
         {
-            return Places(shard) ? []
+            return ControlsPlacementOf(shard) ? []
                 : [.. Members.Select(static member => member.Node).Where(node => withStandbys || !IsStandby(node))];
         }
 
-        ImmutableArray<Placement> members = placed.Members.IsEmpty ? placed.Wanted : placed.Members;
+        ImmutableArray<Placement> members = placements.Members.IsEmpty ? placements.Desired : placements.Members;
         return
         [
-            .. members.Where(static member => member.Part != ReplicaPart.None).OrderByDescending(static member => member.Part)
-                .ThenBy(member => placed.PartOf(member.Replica) is null or ReplicaPart.None).Select(static member => member.Node),
+            .. members.Where(static member => member.Role != ReplicaRole.None).OrderByDescending(static member => member.Role)
+                .ThenBy(member => placements.DesiredRoleOf(member.Replica) is null or ReplicaRole.None).Select(static member => member.Node),
         ];
     }
 
@@ -74,27 +74,27 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
     public bool IsStandby(NodeId node) => Placements?.IsStandby(node) == true;
 
     /// <summary>
-    /// True if the node should have a replica of the shard. <see cref="HoldersOf"/> may not list it until the replica
+    /// True if the node should have a replica of the shard. <see cref="NodesHosting"/> may not list it until the replica
     /// has caught up and the leader has reported that.
     /// </summary>
-    public bool Wants(NodeId node, ShardId shard) => WantedOf(shard) is { IsDefault: false } wanted && wanted.Any(placement => placement.Node == node && placement.Part != ReplicaPart.None);
+    public bool ShouldHost(NodeId node, ShardId shard) => DesiredReplicasOf(shard) is { IsDefault: false } desired && desired.Any(placement => placement.Node == node && placement.Role != ReplicaRole.None);
 
     /// <summary>True if a node may discard a replica and delete its files.</summary>
     /// <param name="node">The node.</param>
     /// <param name="shard">The shard.</param>
     /// <param name="replica">The replica.</param>
     /// <param name="hasLeft">True if the replica's own log shows that it was removed from its group.</param>
-    public bool IsDoneWith(NodeId node, ShardId shard, ReplicaId replica, bool hasLeft)
+    public bool MayDiscard(NodeId node, ShardId shard, ReplicaId replica, bool hasLeft)
     {
         if (Keyspaces.IsDeleted(shard)) { return true; }
-        if (!Places(shard)) { return false; }
+        if (!ControlsPlacementOf(shard)) { return false; }
 
         // A member that was removed without a drain may have the last copy of a file.
-        if (Keyspaces.RoleOf(shard).KeepsFiles && !IsMember(node)) { return false; }
+        if (Keyspaces.RoleOf(shard).StoresFiles && !IsMember(node)) { return false; }
 
         // A member would create a listed replica again. A node that has left the cluster creates nothing, and gets no
         // more updates of the map.
-        if (Placements!.Find(shard)?.PartOf(replica) is { } part) { return part == ReplicaPart.None && hasLeft && !IsMember(node); }
+        if (Placements!.Find(shard)?.DesiredRoleOf(replica) is { } part) { return part == ReplicaRole.None && hasLeft && !IsMember(node); }
 
         // A node that left the cluster just before the placement table was created was never listed. Its groups may
         // need its vote to remove it.
@@ -108,7 +108,7 @@ public sealed record ShardMap(ShardId Keeper, KeyspaceList Keyspaces, PlacementT
     public IEnumerable<ShardId>? ChangedSince(ShardMap earlier)
     {
         ArgumentNullException.ThrowIfNull(earlier);
-        if (Keeper != earlier.Keeper || earlier.Members.Any(member => !IsMember(member.Node)) || Keyspaces.ChangedSince(earlier.Keyspaces) is not { } keyspaces) { return null; }
+        if (MapShard != earlier.MapShard || earlier.Members.Any(member => !IsMember(member.Node)) || Keyspaces.ChangedSince(earlier.Keyspaces) is not { } keyspaces) { return null; }
         if (Placements is null || earlier.Placements is null) { return Placements == earlier.Placements && Members == earlier.Members ? keyspaces : null; }
         return Placements.ChangedSince(earlier.Placements)?.Union(keyspaces);
     }

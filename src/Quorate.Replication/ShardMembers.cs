@@ -20,14 +20,14 @@ public static class ShardMembers
     public static ImmutableArray<ShardMember> Read(IStoreReader view)
     {
         ArgumentNullException.ThrowIfNull(view);
-        var places = new SortedList<ReplicaId, NodeId>();
-        bool isThere = view.TryGet(HostRecords.MembershipKey, out ReadOnlySpan<byte> record);
-        if (!isThere || !HostRecords.TryReadMembership(record, out Membership? membership, places) || membership is null) { return []; }
+        var nodeByReplica = new SortedList<ReplicaId, NodeId>();
+        bool hasRecord = view.TryGet(HostRecords.MembershipKey, out ReadOnlySpan<byte> record);
+        if (!hasRecord || !HostRecords.TryReadMembership(record, out Membership? membership, nodeByReplica) || membership is null) { return []; }
         ImmutableSortedSet<ReplicaId> standbys = HostRecords.ReadStandbys(view);
         return
         [
-            .. membership.All.Where(places.ContainsKey)
-                .Select(replica => new ShardMember(places[replica], membership.IsLearner(replica) && !standbys.Contains(replica))).OrderBy(member => member.Node),
+            .. membership.All.Where(nodeByReplica.ContainsKey)
+                .Select(replica => new ShardMember(nodeByReplica[replica], membership.IsLearner(replica) && !standbys.Contains(replica))).OrderBy(member => member.Node),
         ];
     }
 }

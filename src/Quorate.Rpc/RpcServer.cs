@@ -70,7 +70,7 @@ public sealed class RpcServer : IShardDoor
         };
         _http = new HttpEntry(host, _doors, limits, log);
         _host = host;
-        _members = options.Node.Calls;
+        _members = options.Node.CallConnections;
         Admin = _doors.ServiceOf(null)!.Admin;
         host.ServeMember = connection => new Http2Connection(connection, _doors, OfMembers(limits)).RunAsync();
     }
@@ -126,7 +126,7 @@ public sealed class RpcServer : IShardDoor
     {
         _doors.Start();
         _adminWork = Admin.Start();
-        _members?.Taker = _host.Take;
+        _members?.AcceptHandler = _host.Take;
     }
 
     /// <inheritdoc/>
@@ -135,7 +135,7 @@ public sealed class RpcServer : IShardDoor
     /// <inheritdoc/>
     public void EndStreams()
     {
-        _members?.Taker = null;
+        _members?.AcceptHandler = null;
         _doors.EndStreams();
     }
 

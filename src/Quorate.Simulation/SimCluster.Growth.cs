@@ -17,23 +17,24 @@ public sealed partial class SimCluster
     internal void Grow(TimeSpan within)
     {
         SimNode[] joining = [.. Nodes.Skip(Options.Nodes).Take(Options.Joining)];
-        AskUntil(static map => map.Placements!.All.All(static shard => shard.Copies == CopiesOfAll), within, core =>
+        AskUntil(static map => map.Placements!.All.All(static shard => shard.ReplicationFactor == CopiesOfAll), within,
+            core =>
         {
             foreach (string name in core.Keyspaces.All.Select(static keyspace => keyspace.Name).Prepend(KeyspaceRules.DefaultName)) { Propose(core, new KvCommand.KeyspaceCopies(name, CopiesOfAll), static _ => { }); }
         });
         Change(MembershipStep.AddLearner, map => joining.All(node => map.Members.Any(member => member.Node == node.Id)));
-        Change(MembershipStep.AddVoter, static map => map.Members.All(static member => member.Part == ReplicaPart.Voter));
+        Change(MembershipStep.AddVoter, static map => map.Members.All(static member => member.Role == ReplicaRole.Voter));
 
         // In the cluster's own group a replica has the number of its node.
         void Change(MembershipStep step, Func<ShardMap, bool> isDone) => AskUntil(isDone, within, core => core.ChangeMembership(
-            ShardId.Cluster, new([.. joining.Select(node => (step, new ReplicaId(node.Id.Value)))], JointTransition.Auto, default), [.. joining.Select(static node => new ReplicaPlace(new(node.Id.Value), node.Id))]));
+            ShardId.Cluster, new([.. joining.Select(node => (step, new ReplicaId(node.Id.Value)))], JointTransition.Auto, default), [.. joining.Select(static node => new ReplicaLocation(new(node.Id.Value), node.Id))]));
     }
 
     /// <summary>Adds all spares as learners, and waits until they are standby members.</summary>
     internal void AddStandby(TimeSpan within)
     {
-        ImmutableArray<ReplicaPlace> places =
-            [.. Nodes.Skip(Options.Nodes).Select(static node => new ReplicaPlace(new(node.Id.Value), node.Id))];
+        ImmutableArray<ReplicaLocation> places =
+            [.. Nodes.Skip(Options.Nodes).Select(static node => new ReplicaLocation(new(node.Id.Value), node.Id))];
         var change = new MembershipChange(
             [.. places.Select(static place => (MembershipStep.AddLearner, place.Replica))], JointTransition.Auto,
             default);

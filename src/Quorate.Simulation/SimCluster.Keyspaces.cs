@@ -19,13 +19,13 @@ public sealed partial class SimCluster : ISimState
     internal KeyspaceList Created { get; private set; } = KeyspaceList.Empty;
 
     /// <summary>The shard that keeps members and keyspaces, as far as any node knows.</summary>
-    internal ShardId Keeper => Nodes.Any(static node => node.Core?.Map.Keeper == ShardId.Cluster) ? ShardId.Cluster : ShardId.First;
+    internal ShardId Keeper => Nodes.Any(static node => node.Core?.Map.MapShard == ShardId.Cluster) ? ShardId.Cluster : ShardId.First;
 
     // All members know that the cluster's own group keeps the map, and the first shard has its members.
     private bool HasMoved()
     {
         if (LeaderOf(ShardId.Cluster)?.Core?.StatusOf(ShardId.Cluster) is not { } cluster || LeaderOf(ShardId.First)?.Core?.StatusOf(ShardId.First) is not { } first) { return false; }
-        bool isKnown = Nodes.Where(node => cluster.Members.Any(member => member.Node == node.Id) && !node.IsLost).All(static node => node.Core?.Map.Keeper == ShardId.Cluster);
+        bool isKnown = Nodes.Where(node => cluster.Members.Any(member => member.Node == node.Id) && !node.IsLost).All(static node => node.Core?.Map.MapShard == ShardId.Cluster);
         if (Options.PlacesCopies) { return isKnown; } // It is where it was placed: see IsSettled.
         return isKnown && NodesOf(cluster).SequenceEqual(NodesOf(first)) && cluster.Learners.Order().SequenceEqual(first.Learners.Order());
     }
@@ -143,8 +143,8 @@ public sealed partial class SimCluster : ISimState
         int replicas = Math.Max(1, keyspace.Replicas);
         IEnumerable<string> regions =
             Nodes.Take(keyspace.Sites).Select(node => keyspace.HasRegions ? Options.ZoneOf(node.Id) : "");
-        PlacementReport report = core.Placements() ?? new(PlacementTable.Empty, []);
-        IEnumerable<SitePlace> sites = SitePlaces.Choose(report, regions, replicas, taken: [])
+        PlacementReport report = core.GetPlacementReport() ?? new(PlacementTable.Empty, []);
+        IEnumerable<SitePlacement> sites = SitePlacer.Choose(report, regions, replicas, occupied: [])
             .Select(site => site.Members.Length < replicas ? site with { Members = [] } : site);
         return create with { Copies = 0, Places = [], Sites = [.. sites], Quorums = keyspace.Quorums };
     }
@@ -183,7 +183,7 @@ public sealed partial class SimCluster : ISimState
     {
         var bytes = new ByteWriter();
         command.Encode(bytes);
-        core.Propose(new KeyspaceRequest { Shard = core.Map.Keeper, Command = bytes.ToArray(), Ended = ended });
+        core.Propose(new KeyspaceRequest { Shard = core.Map.MapShard, Command = bytes.ToArray(), Ended = ended });
     }
 
     // Each member of the cluster knows the same keyspaces, and no group is being split. Each group has the members that the map wants, and the map knows it. Every member has the replicas that are placed on
@@ -193,17 +193,21 @@ public sealed partial class SimCluster : ISimState
         if (LeaderOf(Keeper)?.Core is not { } leader) { return false; }
         ShardMap map = leader.Map;
         if (Options is { ClusterGroup: true, Level: >= FeatureLevel.Placements } && map.Placements is null) { return false; }
-        if (map.Placements?.All.Any(static shard => !shard.Wanted.SequenceEqual(shard.Members)) == true) { return false; }
-        if (map.Keyspaces.All.Any(static one => one.Splitting is not null || Conversions.MustGrow(one)))
+        if (map.Placements?.All.Any(static shard => !shard.Desired.SequenceEqual(shard.Members)) == true) { return false; }
+        if (map.Keyspaces.All.Any(static one => one.ActiveSplit is not null || Conversions.MustGrow(one)))
         {
             return false;
         }
 
-        if (Options.PlacesCopies && (leader.Placements() is not { Plan: { Steps.IsEmpty: true, Leaders.IsEmpty: true } } || !HasVoters(leader.StatusOf(Keeper)!))) { return false; }
-        if (Options.PlacesCopies && !LeaderInvariant.IsPlanFinal(this, leader.Placements()!)) { return false; }
-        if (map.Placements is { DistributesStandby: true } && !IsDistributed(leader.Placements()!)) { return false; }
-        ShardId[] placed = [.. map.Keyspaces.Shards, .. map.Places(ShardId.First) ? [ShardId.First] : Array.Empty<ShardId>()];
-        Dictionary<ShardId, NodeId[]> wanted = placed.ToDictionary(static shard => shard, shard => (NodeId[])[.. map.WantedOf(shard).Select(static placement => placement.Node).Order()]);
+        if (Options.PlacesCopies && (leader.GetPlacementReport() is not { Plan: { Steps.IsEmpty: true, Leaders.IsEmpty: true } } || !HasVoters(leader.StatusOf(Keeper)!))) { return false; }
+        if (Options.PlacesCopies && !LeaderInvariant.IsPlanFinal(this, leader.GetPlacementReport()!)) { return false; }
+        if (map.Placements is { DistributesStandby: true } && !IsDistributed(leader.GetPlacementReport()!))
+        {
+            return false;
+        }
+
+        ShardId[] placed = [.. map.Keyspaces.Shards, .. map.ControlsPlacementOf(ShardId.First) ? [ShardId.First] : Array.Empty<ShardId>()];
+        Dictionary<ShardId, NodeId[]> wanted = placed.ToDictionary(static shard => shard, shard => (NodeId[])[.. map.DesiredReplicasOf(shard).Select(static placement => placement.Node).Order()]);
         foreach (SimNode node in Nodes.Where(node => map.Members.Any(member => member.Node == node.Id) && !node.IsLost))
         {
             if (node.Core is not { } core || !core.Keyspaces.All.SequenceEqual(leader.Keyspaces.All, SameKeyspace)) { return false; }
@@ -223,7 +227,7 @@ public sealed partial class SimCluster : ISimState
     }
 
     private static bool IsDistributed(PlacementReport report) => report.StandbySteps.IsEmpty && report.Table.All.All(
-        one => report.Standby.HoldersOf(one.Shard).Count == report.Standby.FactorOf(one.Shard));
+        one => report.Standby.AssignedMembersOf(one.Shard).Count == report.Standby.ReplicationFactorOf(one.Shard));
 
     // A few of the full members vote in the cluster's own group, and all if there are no more.
     private static bool HasVoters(ShardStatus cluster)

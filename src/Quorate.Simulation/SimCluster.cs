@@ -48,8 +48,9 @@ public sealed partial class SimCluster : IDisposable
         var random = new Prng(seed);
         Random = random.Split(1);
         Network = new(this, options.Nodes + options.Spares, random.Split(2));
-        ImmutableArray<ReplicaPlace> places =
-            [.. Enumerable.Range(0, options.Nodes).Select(i => new ReplicaPlace(new((ulong)i + 1), SimNode.IdOf(i)))];
+        ImmutableArray<ReplicaLocation> places =
+            [.. Enumerable.Range(0, options.Nodes).Select(
+                i => new ReplicaLocation(new((ulong)i + 1), SimNode.IdOf(i)))];
         _shards = [.. Enumerable.Range(1, options.Shards).Select(i => new ShardDescriptor(new((ulong)i), Catalog.KeyValue.Id, places))];
         Wire = new(this);
         Levels = new(this);
@@ -234,7 +235,7 @@ public sealed partial class SimCluster : IDisposable
     {
         _isHealed = true;
         ScannersEndAt = Now + 60_000_000;
-        foreach (Buggify buggify in _buggified) { buggify.End(); }
+        foreach (Buggify buggify in _buggified) { buggify.Disable(); }
         Network.Heal();
         ClientLinks.Reaches = null;
         foreach (SimNode node in Nodes)
@@ -286,21 +287,21 @@ public sealed partial class SimCluster : IDisposable
         if (LeaderOf(ShardId.Cluster)?.Core?.Map is { Placements: { } table } map)
         {
             text.Append(CultureInfo.InvariantCulture, $"; cluster on {string.Join(' ', map.Members.Select(static member => member.Node.Value))}");
-            foreach (GroupSplit split in map.Keyspaces.All.Select(static keyspace => keyspace.Splitting).OfType<GroupSplit>())
+            foreach (GroupSplit split in map.Keyspaces.All.Select(static keyspace => keyspace.ActiveSplit).OfType<GroupSplit>())
             {
                 text.Append(CultureInfo.InvariantCulture, $"; split of {split.Parent} into {split.Child.Shard} {split.Stage}");
             }
 
             foreach (ShardPlacements shard in table.All)
             {
-                text.Append(CultureInfo.InvariantCulture, $"; {shard.Shard} wanted {string.Join(' ', shard.Wanted.Select(static place => $"{place.Replica.Value}@{place.Node.Value}:{place.Part}"))}, ");
-                text.Append(CultureInfo.InvariantCulture, $"copies {shard.Copies}, has {string.Join(' ', shard.Members.Select(static place => place.Replica.Value))}");
+                text.Append(CultureInfo.InvariantCulture, $"; {shard.Shard} wanted {string.Join(' ', shard.Desired.Select(static place => $"{place.Replica.Value}@{place.Node.Value}:{place.Role}"))}, ");
+                text.Append(CultureInfo.InvariantCulture, $"copies {shard.ReplicationFactor}, has {string.Join(' ', shard.Members.Select(static place => place.Replica.Value))}");
             }
         }
 
-        if (LeaderOf(ShardId.Cluster)?.Core?.Placements() is { } report)
+        if (LeaderOf(ShardId.Cluster)?.Core?.GetPlacementReport() is { } report)
         {
-            text.Append(CultureInfo.InvariantCulture, $"; planned {string.Join(' ', report.Plan.Steps)} {string.Join(' ', report.Plan.Leaders)}; members {string.Join(' ', report.Nodes.Select(static member => $"{member.Node.Value}:{member.Mode}:{member.Silence}"))}");
+            text.Append(CultureInfo.InvariantCulture, $"; planned {string.Join(' ', report.Plan.Steps)} {string.Join(' ', report.Plan.Leaders)}; members {string.Join(' ', report.Nodes.Select(static member => $"{member.Node.Value}:{member.Mode}:{member.UnreachableMilliseconds}"))}");
         }
 
         return text.ToString();
@@ -334,7 +335,7 @@ public sealed partial class SimCluster : IDisposable
 
     /// <summary>True if all groups sleep and take next to nothing: no file of theirs is open, and no log is in memory, since all of it is in files.</summary>
     internal bool AllRest() => Nodes.All(static node => node.Core is not { } core ||
-        (core.Sleepers == core.Shards.Length && core.Shards.All(shard => core.DetailOf(shard, entries: 1) is null or { Tail.IsEmpty: true }) &&
+        (core.SleepingReplicaCount == core.Shards.Length && core.Shards.All(shard => core.DetailOf(shard, entries: 1) is null or { Tail.IsEmpty: true }) &&
         !node.Disk.OpenFiles.Any(static path => path.StartsWith("shards/", StringComparison.Ordinal))));
 
     /// <summary>Demands that all replicas of a shard that have ever stood at the same entry had the same state there.</summary>
@@ -440,9 +441,9 @@ public sealed partial class SimCluster : IDisposable
         NodeConfig config = Options.ConfigOf(node, (shard, kind) => CreateMachine(shard, kind, node), _shards, buggify);
         return config with
         {
-            FreshNode = UnusedSpare,
+            NewNodeId = UnusedSpare,
             Wal = Options.WalOf(node, Seed),
-            HandsOverWhileFull = Seed >= VerdictCheck.FirstSeed,
+            TransfersLeadershipWhileFull = Seed >= VerdictCheck.FirstSeed,
         };
     }
 

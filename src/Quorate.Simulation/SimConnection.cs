@@ -124,7 +124,7 @@ internal sealed class SimConnection
         if (!_isAttached[side] || !fits)
         {
             _network.CountLost();
-            _cluster.Note(_nodes[side], $"lost, to n{_nodes[1 - side] + 1}: {FrameText.Of(bytes)}");
+            _cluster.Note(_nodes[side], $"lost, to n{_nodes[1 - side] + 1}: {FrameText.Format(bytes)}");
             TellLost(seen);
             if (_toldLoss[side]) { return; }
             _toldLoss[side] = true; // Once for each run of losses, as PeerLink.
@@ -135,7 +135,7 @@ internal sealed class SimConnection
         var frame = new Frame(_epoch, NodeOf(side).Lives, bytes, seen);
         if (IsCut(side) || _stuck[side].Count > 0)
         {
-            _cluster.Note(_nodes[side], $"stuck before a cut, to n{_nodes[1 - side] + 1}: {FrameText.Of(bytes)}");
+            _cluster.Note(_nodes[side], $"stuck before a cut, to n{_nodes[1 - side] + 1}: {FrameText.Format(bytes)}");
             _stuck[side].Enqueue(frame);
             return;
         }
@@ -143,7 +143,8 @@ internal sealed class SimConnection
         long at = now;
         if (perSecond > 0) { at = _lineFree[side] = Math.Max(_lineFree[side], now) + (bytes.Length * 1_000_000L / perSecond); }
         at += _network.StreamDelay(_nodes[side], _nodes[1 - side]);
-        _cluster.Note(_nodes[side], $"send to n{_nodes[1 - side] + 1}, there in {at - now} us: {FrameText.Of(bytes)}");
+        _cluster.Note(
+            _nodes[side], $"send to n{_nodes[1 - side] + 1}, there in {at - now} us: {FrameText.Format(bytes)}");
         Carry(side, frame, at);
     }
 
@@ -166,7 +167,7 @@ internal sealed class SimConnection
         if (!_isAttached[side] || frame.Epoch != _epoch)
         {
             _network.CountLost();
-            _cluster.Note(_nodes[side], $"lost with its connection, from n{_nodes[direction] + 1}: {FrameText.Of(frame.Bytes)}");
+            _cluster.Note(_nodes[side], $"lost with its connection, from n{_nodes[direction] + 1}: {FrameText.Format(frame.Bytes)}");
             TellLost(frame.Seen);
         }
         else if (IsCut(direction) || _stuck[direction].Count > 0)

@@ -29,18 +29,18 @@ internal sealed class SimEncryption(SimDisk disk, Prng random)
         var masters = MasterKeys.Parse("the simulator", Encoding.ASCII.GetBytes(string.Join('\n', _masters)));
         _keys = KeysFile.Open(disk, masters, random.Fill)!;
         _masters.RemoveRange(1, _masters.Count - 1);
-        return _keys.Unlock(disk);
+        return _keys.WrapFileSystem(disk);
     }
 
     /// <summary>The view of the disk with the keys of the last start.</summary>
-    public IFileSystem Files => _keys!.Unlock(disk);
+    public IFileSystem Files => _keys!.WrapFileSystem(disk);
 
     /// <summary>Returns the plaintext of a file with encrypted pages, up to its first damaged page.</summary>
     public byte[] Decrypt(byte[] stored)
     {
         var copy = new SimDisk();
         copy.Put("file", stored);
-        using IFile file = _keys!.Unlock(copy).Open("file", OpenMode.Read);
+        using IFile file = _keys!.WrapFileSystem(copy).Open("file", OpenMode.Read);
         byte[] plain = new byte[file.Length];
         try { return plain[..file.Read(0, plain)]; }
         catch (CorruptFileException damage) { return plain[..(int)damage.Offset]; }

@@ -249,7 +249,7 @@ internal sealed class SimLoop(SimCluster cluster, SimNode node, int index, Prng?
     {
         foreach (Replica replica in _loop.Sleep.Awake)
         {
-            if (replica.Quiet.FindOverdue() is not { } work) { continue; }
+            if (replica.Quiet.FindMissedWork() is not { } work) { continue; }
             cluster.Demand(false, SimCheck.Liveness, $"member {node.Index + 1} delays {work} of {replica.Shard}");
         }
     }

@@ -173,7 +173,7 @@ public sealed class SimNetwork
         if (_cut[from, to] || Happens(DropPerMille, "N7", "frame-lost"))
         {
             Lost++;
-            _cluster.Note(from, $"lost, to n{to + 1}: {FrameText.Of(frame)}");
+            _cluster.Note(from, $"lost, to n{to + 1}: {FrameText.Format(frame)}");
             if (_cluster.Observer is { } observer) { observer.Ends(observer.Sends(_cluster.Now, from, to, frame), _cluster.Now, isLost: true); }
             return;
         }
@@ -183,7 +183,7 @@ public sealed class SimNetwork
         for (int i = 0; i < copies; i++)
         {
             long delay = OneDelay(from, to);
-            _cluster.Note(from, $"send to n{to + 1}, {(i == 0 ? "there" : "once more")} in {delay} us: {FrameText.Of(frame)}");
+            _cluster.Note(from, $"send to n{to + 1}, {(i == 0 ? "there" : "once more")} in {delay} us: {FrameText.Format(frame)}");
             _lastArrival = Math.Max(_lastArrival, _cluster.Now + delay);
             SimFrame? seen = _cluster.Observer?.Sends(_cluster.Now, from, to, frame, _cluster.Now + delay);
             _cluster.After(delay, () => Deliver(from, to, life, frame, seen));
@@ -217,7 +217,7 @@ public sealed class SimNetwork
         if (_cut[from, to] || (_cluster.Nodes[to].IsGivenUp && _cluster.Nodes[to].Lives != life))
         {
             Lost++;
-            _cluster.Note(to, $"lost on the way from n{from + 1}: {FrameText.Of(frame)}");
+            _cluster.Note(to, $"lost on the way from n{from + 1}: {FrameText.Format(frame)}");
             if (seen is not null) { _cluster.Observer?.Ends(seen, _cluster.Now, isLost: true); }
             return;
         }

@@ -70,7 +70,7 @@ public sealed partial class SimNode
     internal void MendDisk()
     {
         _hasSlowJobs = false;
-        Disk.Mend();
+        Disk.ClearFaults();
         _stalledUntil = 0;
         DiskSlowness = 1;
         ExtraSyncMicros = 0;
@@ -114,9 +114,9 @@ public sealed partial class SimNode
         Loops[0].Do(
             _ =>
             {
-                core.ControlTurns.IsAtRest = true;
+                core.ControlTurns.AreDataLoopsPaused = true;
                 call(core);
-                core.ControlTurns.IsAtRest = false;
+                core.ControlTurns.AreDataLoopsPaused = false;
             },
             nanos);
     }
@@ -133,7 +133,7 @@ public sealed partial class SimNode
     internal LocalRead ReadLocal(ShardId shard, in ReadLevel level)
     {
         LocalRead near = _core!.ReadLocal(shard, level, new SimReaderThread(this, shard));
-        if (near.IsAging) { Later(0, () => Do(core => core.Renew(shard))); }
+        if (near.NeedsRenewal) { Later(0, () => Do(core => core.RenewReadProof(shard))); }
         return near;
     }
 
@@ -152,7 +152,7 @@ public sealed partial class SimNode
         void Take(ShardLoop loop)
         {
             ulong hash = ((ulong)from << 32) | Crc32C.Compute(frame.Span);
-            _cluster.Trace(Index, "receive", hash, $"from n{from + 1} on loop {loop.Index}: {FrameText.Of(frame)}");
+            _cluster.Trace(Index, "receive", hash, $"from n{from + 1} on loop {loop.Index}: {FrameText.Format(frame)}");
             Invariant.Holds(loop.Receive(IdOf(from), frame), $"frame of {frame.Length} bytes from {from} is malformed");
         }
     }
@@ -189,7 +189,7 @@ public sealed partial class SimNode
         Exception? failure = null;
         try
         {
-            Disk.Scanner = _cluster.Now < _cluster.ScannersEndAt ? _scanner : null;
+            Disk.VirusScanner = _cluster.Now < _cluster.ScannersEndAt ? _scanner : null;
             job.Run();
         }
         catch (Exception thrown) when (thrown is DiskException or CorruptFileException)
@@ -198,7 +198,7 @@ public sealed partial class SimNode
         }
         finally
         {
-            Disk.Scanner = null;
+            Disk.VirusScanner = null;
         }
 
         bool isCompaction = failure is null && job.Name.Contains(" compact ", StringComparison.Ordinal);
@@ -270,7 +270,7 @@ public sealed partial class SimNode
     private void BeginSync()
     {
         var taken = new List<LogBatch>();
-        _waiting.Take(taken);
+        _waiting.DequeueForSync(taken);
         foreach (LogBatch batch in taken) { _log!.Write(batch.Records); }
         Later((_random.Between(50, _cluster.Options.MaxSyncMicros) * DiskSlowness) + ExtraSyncMicros, () => WhenDiskAnswers(() => OnThread(() => EndSync(taken))));
     }
@@ -278,7 +278,7 @@ public sealed partial class SimNode
     private void EndSync(List<LogBatch> synced)
     {
         _log!.Sync();
-        foreach (LogBatch batch in synced) { batch.NoteSynced(); }
+        foreach (LogBatch batch in synced) { batch.MarkSynced(); }
         int bytes = synced.Sum(static batch => batch.Records.Bytes);
         _cluster.Trace(Index, "sync", (ulong)bytes, $"{bytes} bytes of {synced.Count} batches");
         _isSyncing = _waiting.Count > 0;

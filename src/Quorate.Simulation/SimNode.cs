@@ -97,13 +97,13 @@ public sealed partial class SimNode
     {
         try
         {
-            if (!HasView(shard) || _core!.IsUnfinished(shard)) { return null; }
-            using (Disk.Aside()) { return _core!.HashOf(shard); }
+            if (!HasView(shard) || _core!.HasPartialEntry(shard)) { return null; }
+            using (Disk.SuspendFaults()) { return _core!.HashOf(shard); }
         }
         catch (CorruptFileException damage) when (IsDamaged)
         {
             // Whoever reads a view tells the node.
-            Later(0, () => Do(core => core.Damaged(shard, damage)));
+            Later(0, () => Do(core => core.ReportCorruption(shard, damage)));
             return null;
         }
     }
@@ -135,12 +135,12 @@ public sealed partial class SimNode
         _cluster.IsHealed && !IsDamaged && _core is { } core && !core.Map.Members.Any(member => member.Node == peer)
         && !core.Shards.Any(shard => core.StatusOf(shard)?.Members.Any(member => member.Node == peer) == true)
         && (_cluster.Nodes[(int)peer.Value - 1].LacksRemovalRecord
-            || Look(core.Map.Keeper, view => MemberQueries.IsRemoved(view, peer)));
+            || Look(core.Map.MapShard, view => MemberQueries.IsRemoved(view, peer)));
 
     /// <summary>Reads its state of a shard without disturbing the disk. Returns the default if it shows none.</summary>
     internal T? Look<T>(ShardId shard, Func<IReadView, T> look)
     {
-        using (Disk.Aside())
+        using (Disk.SuspendFaults())
         {
             using IReadView? view = _core?.OpenLocalView(shard);
             return view is null ? default : look(view);
@@ -168,7 +168,7 @@ public sealed partial class SimNode
     {
         if (_core is not null) { return; }
         _life++;
-        _refusals = Disk.Refusals;
+        _refusals = Disk.InjectedFailures;
         _shared.Clear();
         Tell("start");
         Guarded(() =>
@@ -200,7 +200,7 @@ public sealed partial class SimNode
     {
         if (_core is null) { return; }
         Tell("kill");
-        Die(Disk.Exit, isSilent: false);
+        Die(Disk.ExitProcess, isSilent: false);
     }
 
     /// <summary>The power goes out in one of the next changes of its disk, running or starting. The row of the catalogue counts it.</summary>
@@ -276,7 +276,7 @@ public sealed partial class SimNode
             _core!.Dispose();
             _log!.Dispose();
             Tell("stopped");
-            Die(Disk.Exit, isSilent: false);
+            Die(Disk.ExitProcess, isSilent: false);
             stopped();
         });
     }
@@ -305,7 +305,8 @@ public sealed partial class SimNode
         EndLife();
         disk();
         core?.Dispose(); // Only memory: its files are dead.
-        Disk.Exit(); // So are those that it has just opened for jobs and readers of that life, which nobody ends.
+        // So are those that it has just opened for jobs and readers of that life, which nobody ends.
+        Disk.ExitProcess();
         Action[] lost = [.. _onCrash.Values];
         _onCrash.Clear();
         foreach (Action action in lost) { action(); }
@@ -317,12 +318,12 @@ public sealed partial class SimNode
     private void Fail(Exception cause)
     {
         bool isDamage = cause is not DiskException;
-        bool isExplained = isDamage ? IsDamaged : Disk.Refusals > _refusals;
+        bool isExplained = isDamage ? IsDamaged : Disk.InjectedFailures > _refusals;
         _cluster.Demand(isExplained, SimCheck.Invariants, $"member {Index + 1} died of {cause.GetType().Name}: {cause.Message}");
         _cluster.Log(Index, new(default, "fatal", cause.Message));
         Tell("fatal");
         IsLost |= isDamage && HasDamagedLog;
-        Die(Disk.Exit, isSilent: false);
+        Die(Disk.ExitProcess, isSilent: false);
         if (!IsLost) { _cluster.After(_random.Between(100_000, 3_000_000), Start); }
     }
 

@@ -150,7 +150,7 @@ public sealed record SimOptions
     /// <summary>See <see cref="NodeConfig.StartWaitTicks"/>. Default: 0.</summary>
     public long StartWaitTicks { get; init; }
 
-    /// <summary>See <see cref="NodeConfig.ElectsAtOnce"/>. Default: false.</summary>
+    /// <summary>See <see cref="NodeConfig.CampaignsOnCreation"/>. Default: false.</summary>
     public bool ElectsAtOnce { get; init; }
 
     /// <summary>Whether members have labels: <see cref="LabelsOf"/>. Default: false.</summary>
@@ -293,14 +293,14 @@ public sealed record SimOptions
             {
                 Zone = ZoneOf(node),
                 Labels = LabelsOf(node),
-                StandsBy = HasStandby && node.Value > (ulong)Nodes,
+                IsStandby = HasStandby && node.Value > (ulong)Nodes,
                 DistributesStandby = DistributesStandby,
                 Weight = AreAlike ? 50 : 50 + (10 * (long)(node.Value % 4)),
                 ReplaceAfter = 2_500,
-                VoteAfter = 1_500,
+                MoveVoteAfter = 1_500,
                 PlanTicks = 20,
-                LoadTicks = Math.Max(LoadTicks, 2 * Joining), // Each tells all others.
-                RestTicks = 200,
+                LoadReportTicks = Math.Max(LoadTicks, 2 * Joining), // Each tells all others.
+                CooldownTicks = 200,
                 Limits = new() { BalancesLeaders = BalancesLeaders },
             },
             Raft = Raft,
@@ -319,20 +319,20 @@ public sealed record SimOptions
             TickMilliseconds = TickMilliseconds,
             RequestTicks = RequestTicks,
             StartWaitTicks = StartWaitTicks,
-            ElectsAtOnce = ElectsAtOnce,
+            CampaignsOnCreation = ElectsAtOnce,
             MaxEntryBytes = MaxEntryBytes,
             SliceBytes = SliceBytes,
             SyncBytes = SyncBytes,
             KeyspaceWindowBytes = KeyspaceWindowBytes,
             SnapshotChunkBytes = SnapshotChunkBytes,
             MaxWaitingBytes = MaxWaitingBytes,
-            SlowedWriteBytes = SlowedWriteBytes,
+            ThrottledBytesPerSecond = SlowedWriteBytes,
             MaxWaitingReads = MaxWaitingReads,
             CheckTicks = CheckTicks,
             ChecksAtStart = ChecksAtStart,
             CheckSliceBytes = CheckSliceBytes,
-            RestTicks = RestTicks,
-            GarbageTicks = 100,
+            IdleCloseTicks = RestTicks,
+            GarbageCheckTicks = 100,
             FlushAsleepTicks = FlushAsleepTicks,
             ScrubBytesPerSecond = ScrubBytesPerSecond,
             ScrubTicks = ScrubTicks,

@@ -12,6 +12,6 @@ internal static class SpentCommand
     /// <summary>To be called within <see cref="ProposeRequest.Complete"/>, if the command's bytes are the request's own.</summary>
     public static void Spoil(ProposeRequest request)
     {
-        if (!request.IsHeld) { MemoryMarshal.AsMemory(request.Command).Span.Fill(0xDB); }
+        if (!request.IsStillReferenced) { MemoryMarshal.AsMemory(request.Command).Span.Fill(0xDB); }
     }
 }

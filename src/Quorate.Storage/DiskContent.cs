@@ -16,6 +16,6 @@ internal static class DiskContent
     {
         using IFile file = files.Open(path, OpenMode.ReadWrite);
         file.Sync();
-        file.ForgetCached(0, file.Length);
+        file.DropPageCache(0, file.Length);
     }
 }

@@ -91,7 +91,7 @@ internal sealed class DoorGate(IReadOnlyList<DoorPlace> doors) : IDisposable
             {
                 client.NoDelay = true;
                 if (!TryEnter(listener, client, server)) { return; }
-                Platform.FailFast(server, door.Address.ToString());
+                Platform.DisableLoopbackSynRetries(server, door.Address.ToString());
                 await server.ConnectAsync(door).ConfigureAwait(false);
                 await Task.WhenAll(PassAsync(client, server), PassAsync(server, client)).ConfigureAwait(false);
             }

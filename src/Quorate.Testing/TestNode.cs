@@ -60,11 +60,11 @@ internal sealed class TestNode(ServerSettings settings, IReadOnlyList<DoorPlace>
         CancellationTokenSource stop = _stop = new();
         var surroundings = new ServerSurroundings
         {
-            Machine = new NodeSurroundings
+            Machine = new NodeEnvironment
             {
                 Clock = Clock,
                 Time = Time,
-                Files = SkipsSync ? static root => new RealFileSystem(root) { Syncs = SyncMode.None } : null,
+                Files = SkipsSync ? static root => new RealFileSystem(root) { Durability = SyncMode.None } : null,
             },
             Links = links,
             IsGuest = true,
@@ -149,9 +149,9 @@ internal sealed class TestNode(ServerSettings settings, IReadOnlyList<DoorPlace>
     /// <summary>What a shard's clock shows; null if another node leads it, or none.</summary>
     public async Task<long?> ClockOfAsync(ShardId shard) => IsUp ? await CallAsync(core => core.ClockOf(shard)).ConfigureAwait(false) : null;
 
-    /// <summary>Puts a shard's clock forward; see <see cref="NodeCore.PassTime"/>.</summary>
+    /// <summary>Puts a shard's clock forward; see <see cref="NodeCore.AdvanceClock"/>.</summary>
     public async Task<bool> PassTimeAsync(ShardId shard, long until, long date) =>
-        IsUp && await CallAsync(core => core.PassTime(shard, until, date)).ConfigureAwait(false);
+        IsUp && await CallAsync(core => core.AdvanceClock(shard, until, date)).ConfigureAwait(false);
 
     /// <summary>The shards that it has.</summary>
     public ImmutableArray<ShardId> Shards => [.. (Runtime?.Statuses ?? []).Select(static status => status.Shard)];

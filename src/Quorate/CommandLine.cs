@@ -210,7 +210,7 @@ internal static class CommandLine
 
             return (int)e.Code;
         }
-        catch (SavedTextException e)
+        catch (TextDecodingException e)
         {
             error.WriteLine($"Line {e.Line} of the input is not valid {e.EncodingName}. Save it as UTF-8.");
             return (int)ExitCode.Usage;

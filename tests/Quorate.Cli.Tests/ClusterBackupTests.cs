@@ -387,7 +387,7 @@ public sealed class ClusterBackupTests : IDisposable
         }
 
         string[] export = ["backup", "export", data, "--to", In("exported")];
-        using (DataDirectoryLock.Take(data))
+        using (DataDirectoryLock.Acquire(data))
         {
             Assert.Contains("is in use", await ExpectAsync(ExitCode.Precondition, export));
         }
@@ -426,8 +426,8 @@ public sealed class ClusterBackupTests : IDisposable
         var command = new ByteWriter();
         new KvCommand.Put("key"u8.ToArray(), "value"u8.ToArray()).Encode(command);
         var payload = new ByteWriter();
-        EntryPayload.Begin(payload, default, elapsed: 0, due: 0, FeatureLevel.First, count: 1);
-        EntryPayload.Add(payload, new QueuedCommand(7, index, new(1), command.ToArray()));
+        EntryPayload.WriteHeader(payload, default, elapsed: 0, timerTime: 0, FeatureLevel.First, count: 1);
+        EntryPayload.WriteCommand(payload, new QueuedCommand(7, index, new(1), command.ToArray()));
         return new LogEntry(new LogIndex(index), new Term(1), EntryKind.Command, payload.ToArray());
     }
 

@@ -41,7 +41,7 @@ public sealed class DoctorDamageTests
         string engine = Path.GetDirectoryName(Find(root, "*.val").First())!;
         var disk = new RealFileSystem(engine);
         TableReport table = ManifestInspector.Inspect(disk, "MANIFEST").Tables
-            .Select(one => TableInspector.Inspect(disk, one.Name)).First(static one => !one.Elsewhere.IsEmpty);
+            .Select(one => TableInspector.Inspect(disk, one.Name)).First(static one => !one.Separated.IsEmpty);
         WalSegmentItem log = WalInspector.Inspect(new RealFileSystem(root), "wal").OfType<WalSegmentItem>()
             .First(static one => one.Role == "log");
         (string Path, Func<byte[], int> Offset)[] files =
@@ -49,7 +49,7 @@ public sealed class DoctorDamageTests
             (Path.Combine(root, "identity"), static _ => 20), (Find(root, "descriptor").First(), static _ => 8),
             (Path.Combine(root, log.File), static _ => 20), (Path.Combine(engine, "MANIFEST"), static _ => 9),
             (Path.Combine(engine, table.Path), static _ => 20),
-            (Path.Combine(engine, table.Elsewhere[0].Name), static bytes => bytes.Length / 2),
+            (Path.Combine(engine, table.Separated[0].Name), static bytes => bytes.Length / 2),
         ];
         foreach ((string path, Func<byte[], int> offset) in files)
         {

@@ -55,7 +55,7 @@ public sealed class DoctorTests : IDisposable
         Assert.Equal(Severity.Warning, FindingOf("foreign").Severity);
 
         Directory.CreateDirectory(Path.Combine(_directory, "used"));
-        using (DataDirectoryLock.Take(Path.Combine(_directory, "used"))) { Assert.Contains("in use by", FindingOf("used").What, StringComparison.Ordinal); }
+        using (DataDirectoryLock.Acquire(Path.Combine(_directory, "used"))) { Assert.Contains("in use by", FindingOf("used").What, StringComparison.Ordinal); }
         Assert.Contains("MiB of a stopped server", FindingOf("used").What, StringComparison.Ordinal);
         File.WriteAllText(Path.Combine(_directory, "file"), "");
         Assert.Equal(Severity.Problem, FindingOf("file").Severity);

@@ -22,7 +22,7 @@ public class DrainTests
         var cluster = new PlannedCluster(4, shards: 1, copies: 3);
         cluster.Settle();
         PlacementReport report = cluster.Report();
-        NodeFacts empty = report.Nodes.Single(member => !PlanDraft.HoldersOf(report.Table.All.Single()).Contains(member.Node));
+        NodeFacts empty = report.Nodes.Single(member => !PlanDraft.HostsOf(report.Table.All.Single()).Contains(member.Node));
         PlacementReport later =
             report with { Nodes = report.Nodes.Replace(empty, empty with { Mode = MemberMode.Leaving }) };
         door.Node.Placements = () => report;

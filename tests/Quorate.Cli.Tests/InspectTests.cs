@@ -95,7 +95,7 @@ public sealed class InspectTests : IDisposable
         Assert.Equal((int)ExitCode.Precondition, (await RunAsync("inspect", "wal", Path.Combine(_directory, "nothing"))).Code);
         Assert.Equal((int)ExitCode.Precondition, (await RunAsync("inspect", "sst", Path.Combine(_directory, "nothing.sst"))).Code);
         Directory.CreateDirectory(Path.Combine(_directory, "wal"));
-        using DataDirectoryLock held = DataDirectoryLock.Take(_directory);
+        using DataDirectoryLock held = DataDirectoryLock.Acquire(_directory);
         Assert.Equal((int)ExitCode.Precondition, (await RunAsync("inspect", "wal", _directory)).Code);
     }
 

@@ -105,7 +105,7 @@ public sealed class PlacementTablesTests
     public void What_is_on_more_than_seven_members_is_warned_of(int members, string keyspaces, int copiesOfLast, string? warning)
     {
         PlacementReport report = new PlannedCluster(members, keyspaces.Length, copies: 0).Report();
-        report = report with { Table = report.Table.With(report.Table.Find(new((ulong)keyspaces.Length))! with { Copies = copiesOfLast }) };
+        report = report with { Table = report.Table.With(report.Table.Find(new((ulong)keyspaces.Length))! with { ReplicationFactor = copiesOfLast }) };
         var status = new PlacementStatusResponse();
         PlacementAnswer.Fill(status, report, static _ => "", shard => $"{keyspaces[(int)shard.Value - 1]}", mostNotable: 100);
         Assert.Equal(warning, TextOf(status).Split('\n').SingleOrDefault(static line => line.StartsWith("warning", StringComparison.Ordinal))?.Split(", and each")[0]);

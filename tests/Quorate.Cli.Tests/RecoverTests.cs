@@ -117,13 +117,13 @@ public sealed class RecoverTests : IAsyncDisposable
         // The setting stays while the cluster grows, and a starts before the new member.
         (SettingKey, string) join = (SettingKeys.Join, _servers.ClientUrl("a"));
         _running["d"] = await _servers.Start("d", Force, join).ReadyAsync();
-        await Eventually.TrueAsync(() => _running["d"].Node!.GivenUpMembers.SetEquals(a.Node!.GivenUpMembers));
+        await Eventually.TrueAsync(() => _running["d"].Node!.LostMembers.SetEquals(a.Node!.LostMembers));
         await StopAsync("d", "a");
         a = Start("a", Force);
         await Eventually.TrueAsync(() => a.Log.Contains("no-leader", StringComparison.Ordinal));
         HostedServer d = await _servers.Start("d", Force).ReadyAsync();
         Assert.All([a, d], static server => Assert.Contains("already set", server.Log, StringComparison.Ordinal));
-        Assert.Empty(a.Node!.GivenUpMembers.Intersect([d.Node!.Node]));
+        Assert.Empty(a.Node!.LostMembers.Intersect([d.Node!.Node]));
     }
 
     // Only one side runs at a time, as if the link were down. Each has restarted before they meet.
@@ -231,7 +231,7 @@ public sealed class RecoverTests : IAsyncDisposable
         await ReadAllAsync("");
         Assert.Equal((1, 1), (HeldBy("b"), HeldBy("c")));
 
-        int HeldBy(string member) => _running[member].Node!.Keyspaces.Shards.Count(_running[member].Node!.Shows);
+        int HeldBy(string member) => _running[member].Node!.Keyspaces.Shards.Count(_running[member].Node!.CanServe);
 
         Task ReadAllAsync(string flags) => Task.WhenAll(
             from member in Names[1..]

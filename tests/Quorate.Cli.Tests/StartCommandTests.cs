@@ -61,7 +61,7 @@ public sealed class StartCommandTests : IDisposable
         (int code, string output, string error) = await CheckAsync(port);
         Assert.Equal((int)ExitCode.Usage, code);
         Assert.Contains($"port {port} is taken", error, StringComparison.Ordinal);
-        using (DataDirectoryLock.Take(_directory.Path)) { (code, output, _) = await CheckAsync(port); }
+        using (DataDirectoryLock.Acquire(_directory.Path)) { (code, output, _) = await CheckAsync(port); }
         Assert.Equal(0, code);
         Assert.Contains($"ports in use are accepted: {port}", output, StringComparison.Ordinal);
     }
@@ -91,7 +91,7 @@ public sealed class StartCommandTests : IDisposable
         Assert.SkipWhen(Platform.IsWindows, "The test needs echo and symbolic links.");
         var disk = new RealFileSystem(_directory.Path);
         MasterKeys masters = EncryptedDisk.Masters(1);
-        NodeIdentity.Create(KeysFile.Open(disk, masters)!.Unlock(disk), new(1), new(1), directory: 1);
+        NodeIdentity.Create(KeysFile.Open(disk, masters)!.WrapFileSystem(disk), new(1), new(1), directory: 1);
         string key = Convert.ToBase64String(masters.Current.Bytes);
         string wrong = Convert.ToBase64String(new byte[MasterKey.Length]);
         using var outside = new TempDirectory();

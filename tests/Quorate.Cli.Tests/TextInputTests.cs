@@ -25,7 +25,7 @@ public sealed class TextInputTests
         await Assert.ThrowsAsync<CliException>(() => TextInput.ReadAsync(new Trickle(saved), limit - 1, "", Stop));
         Assert.Equal("Jörg:\U0001F600", TextInput.FirstLine(new Trickle(saved)));
         Assert.Equal(["Jörg:\U0001F600", "", "上"], (await LinesAsync(saved, false)).Select(Encoding.UTF8.GetString));
-        Assert.Equal(Text, SavedText.ToPem(saved));
+        Assert.Equal(Text, TextFileDecoder.ToPem(saved));
     }
 
     [Theory]
@@ -42,7 +42,7 @@ public sealed class TextInputTests
     [InlineData("FFFE61000A0062", "UTF-16")]
     public async Task Invalid_text_is_refused_with_its_line(string input, string encoding)
     {
-        SavedTextException refusal = await Assert.ThrowsAsync<SavedTextException>(
+        TextDecodingException refusal = await Assert.ThrowsAsync<TextDecodingException>(
             () => TextInput.ReadAsync(new MemoryStream(Convert.FromHexString(input)), 100, "", Stop));
         Assert.Equal((2, encoding), (refusal.Line, refusal.EncodingName));
     }
@@ -52,7 +52,7 @@ public sealed class TextInputTests
     public void A_short_line_is_passed_on_without_reading_ahead()
     {
         using var input = new Trickle("\nnext"u8.ToArray());
-        using var text = new SavedTextStream(input);
+        using var text = new TextFileDecodingStream(input);
         Assert.Equal(('\n', 1), ((char)text.ReadByte(), input.Position));
     }
 

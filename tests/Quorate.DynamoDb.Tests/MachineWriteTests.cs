@@ -176,7 +176,7 @@ public sealed class MachineWriteTests
         _shard.Ignores(new WriteItem(Increment with { TableId = 1000 }), ReplyStatus.CatalogueBehind);
         Assert.Equal(ReplyStatus.NoSuchTable, _shard.Read(new GetItems([_table.RowOf(Key)])).Status);
         Assert.Null(_shard.Get(successor, Key));
-        Assert.Equal((3, null), (_shard.Machine.Forgotten, _shard.Machine.NextDeadline));
+        Assert.Equal((3, null), (_shard.Machine.GarbageCount, _shard.Machine.NextDeadline));
         _shard.Store.CompactAll();
         Assert.Equal((1, 0), (_shard.Count(RowKind.Item), _shard.Count(RowKind.Index)));
     }

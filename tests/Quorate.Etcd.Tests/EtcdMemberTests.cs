@@ -66,7 +66,7 @@ public class EtcdMemberTests
     public async Task A_removal_waits_for_groups_that_follow_a_change(int looksUntilSettled, bool isFreeThen, int proposals)
     {
         await using EtcdDoor door = await OpenStarted(2, 3);
-        door.Node.Facts = [Fact(Self), Fact(2), Fact(3) with { IsHeard = false }];
+        door.Node.Facts = [Fact(Self), Fact(2), Fact(3) with { IsReachable = false }];
         var cluster = new PlannedCluster(3, shards: 1, copies: 3);
         cluster.Settle();
         PlacementReport settled = cluster.Report();
@@ -118,7 +118,7 @@ public class EtcdMemberTests
         return door;
     }
 
-    private static MemberFact Fact(ulong id) => new(new NodeId(id), IsLearner: false, IsHeard: true, IsInSync: true, IsLeader: id == Self);
+    private static MemberHealth Fact(ulong id) => new(new NodeId(id), IsLearner: false, IsReachable: true, IsInSync: true, IsLeader: id == Self);
 
     private static MemberAddRequest Add(string url, bool isLearner = false) => new() { IsLearner = isLearner, PeerURLs = { url } };
 }

@@ -136,7 +136,8 @@ public sealed class ConversionTests
         Prepare();
         _redis.Do("RENAME b a");
         _redis.Restart();
-        Assert.Equal((100, canSplit), (_redis.Machine.ConvertedPercent, _redis.Machine.CanSplit(SplitTests.Slot)));
+        Assert.Equal(
+            (100, canSplit), (_redis.Machine.ConvertedPercent, _redis.Machine.IsReadyToSplit(SplitTests.Slot)));
         Assert.Equal(elements, Split().Do("LRANGE a 0 -1"));
     }
 
@@ -231,7 +232,7 @@ public sealed class ConversionTests
     {
         var stamp = HybridTime.FromUnixMilliseconds(_redis.UnixTime);
         _redis.Machine.ConvertRows(new(new(100_000), stamp, [1], _redis.Clock), _redis.Store);
-        _redis.Machine.Finish(_redis.Store);
+        _redis.Machine.FlushBufferedWrites(_redis.Store);
     }
 
     private void Prepare()

@@ -7,7 +7,7 @@ internal sealed class CountedSteps(int stepWork) : ICommandSteps
 {
     private Action? _rest;
 
-    public int StepWork => stepWork;
+    public int WorkPerStep => stepWork;
 
     public int Deferred { get; private set; }
 

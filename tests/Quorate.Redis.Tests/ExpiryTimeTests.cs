@@ -44,9 +44,9 @@ public sealed class ExpiryTimeTests
             _redis.Clock += 10;
             _redis.UnixTime = date;
             if (_redis.Machine.NextDeadline > _redis.Clock) { continue; }
-            _redis.Machine.NoteTime(_redis.Clock, HybridTime.FromUnixMilliseconds(date), _redis.Level, _redis.Store);
+            _redis.Machine.OnEntryTime(_redis.Clock, HybridTime.FromUnixMilliseconds(date), _redis.Level, _redis.Store);
             _redis.Machine.ApplyTimer(new LogIndex(100 + (ulong)timers++), _redis.Clock, _redis.Store);
-            _redis.Machine.Finish(_redis.Store);
+            _redis.Machine.FlushBufferedWrites(_redis.Store);
         }
 
         Assert.InRange(timers, 1, 15);

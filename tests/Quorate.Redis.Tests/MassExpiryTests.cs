@@ -145,10 +145,10 @@ public sealed class MassExpiryTests
 
     private void RunOneTimer()
     {
-        _redis.Machine.NoteTime(
+        _redis.Machine.OnEntryTime(
             _redis.Clock, HybridTime.FromUnixMilliseconds(_redis.UnixTime), _redis.Level, _redis.Store);
         _redis.Machine.ApplyTimer(new LogIndex(1_000_000), _redis.Clock, _redis.Store);
-        _redis.Machine.Finish(_redis.Store);
+        _redis.Machine.FlushBufferedWrites(_redis.Store);
     }
 
     private void FillExpiredHash()

@@ -25,7 +25,7 @@ public sealed class SplitTests
         var whole = new StructuresHarness(new SlotRange(0, SlotRange.Count - 1));
         Write(whole, random, 400);
         Assert.Equal("$1 l", whole.Do("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 7 end)"));
-        Assert.False(whole.Machine.CanSplit(Slot));
+        Assert.False(whole.Machine.IsReadyToSplit(Slot));
         Prepare(whole);
         Write(whole, random, 200);
         whole.Restart();
@@ -92,10 +92,10 @@ public sealed class SplitTests
         for (int key = 0; key < 2_500; key++) { whole.Do("SET", $"k{key}", value); }
         Prepare(whole);
         int steps = 0;
-        for (; !whole.Machine.CanSplit(Slot); steps++)
+        for (; !whole.Machine.IsReadyToSplit(Slot); steps++)
         {
             whole.Machine.ApplyTimer(new LogIndex(200_000), whole.Clock, whole.Store);
-            whole.Machine.Finish(whole.Store);
+            whole.Machine.FlushBufferedWrites(whole.Store);
         }
 
         Assert.InRange(steps, 2, 10);
@@ -111,10 +111,10 @@ public sealed class SplitTests
         for (int key = 0; key < 20_000; key++) { whole.Do(key % 5 == 0 ? $"SET k{key} 1 PX 900000" : $"SET k{key} 1"); }
         Prepare(whole);
         int steps = 0;
-        for (; !whole.Machine.CanSplit(Slot); steps++)
+        for (; !whole.Machine.IsReadyToSplit(Slot); steps++)
         {
             whole.Machine.ApplyTimer(new LogIndex(200_000), whole.Clock, whole.Store);
-            whole.Machine.Finish(whole.Store);
+            whole.Machine.FlushBufferedWrites(whole.Store);
             for (int i = 0; i < 500; i++) { whole.Do(random.Chance(1, 2) ? $"DEL k{random.Below(25_000)}" : $"SET k{random.Below(25_000)} 2"); }
         }
 
@@ -130,14 +130,14 @@ public sealed class SplitTests
     {
         var random = new Prng(1);
         var whole = new StructuresHarness(new SlotRange(0, SlotRange.Count - 1));
-        Assert.True(whole.Machine.MaySplit(whole.Store));
+        Assert.True(whole.Machine.IsSplittable(whole.Store));
         Assert.Equal("+OK", whole.Do("CONFIG SET maxmemory 100mb maxmemory-policy allkeys-lru"));
         Write(whole, random, 100);
-        Assert.False(whole.Machine.MaySplit(whole.Store));
+        Assert.False(whole.Machine.IsSplittable(whole.Store));
         Assert.Equal("+OK", whole.Do("CONFIG SET maxmemory 0"));
-        Assert.False(whole.Machine.MaySplit(whole.Store)); // The policy would be lost.
+        Assert.False(whole.Machine.IsSplittable(whole.Store)); // The policy would be lost.
         Assert.Equal("+OK", whole.Do("CONFIG SET maxmemory-policy noeviction"));
-        Assert.True(whole.Machine.MaySplit(whole.Store));
+        Assert.True(whole.Machine.IsSplittable(whole.Store));
         Prepare(whole);
         whole.Tick();
         StructuresHarness upper = Split(whole);
@@ -213,13 +213,13 @@ public sealed class SplitTests
     {
         var stamp = HybridTime.FromUnixMilliseconds(redis.UnixTime);
         redis.Machine.PrepareSplit(Slot, new CommittedCommand(new(100_000), stamp, [1], redis.Clock), redis.Store);
-        redis.Machine.Finish(redis.Store);
+        redis.Machine.FlushBufferedWrites(redis.Store);
     }
 
     // What the host does with the files, by rows.
     internal static StructuresHarness Split(StructuresHarness whole)
     {
-        Assert.True(whole.Machine.CanSplit(Slot));
+        Assert.True(whole.Machine.IsReadyToSplit(Slot));
         var upper = new StructuresHarness(new SlotRange(Slot, SlotRange.Count - 1)) { Clock = whole.Clock };
         foreach ((byte[] key, byte[] value) in whole.Store.Records.Where(row => IsAbove(whole, row.Key)).ToArray()) { upper.Store.Put(key, value); }
         foreach ((byte[] key, byte[] value) in whole.Machine.Split(Slot, whole.Store)) { upper.Store.Put(key, value); }
@@ -230,7 +230,7 @@ public sealed class SplitTests
 
     private static int Above(StructuresHarness redis) => redis.Store.Records.Count(row => IsAbove(redis, row.Key));
 
-    private static bool IsAbove(StructuresHarness redis, byte[] row) => row[0] == 2 && row.AsSpan().SequenceCompareTo(redis.Machine.RowsOf(Slot).Span) >= 0;
+    private static bool IsAbove(StructuresHarness redis, byte[] row) => row[0] == 2 && row.AsSpan().SequenceCompareTo(redis.Machine.SlotStartKey(Slot).Span) >= 0;
 
     // As the group knows it, and as it is.
     private static int CountOf(StructuresHarness redis, int database)

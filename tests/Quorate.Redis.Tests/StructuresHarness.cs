@@ -19,7 +19,7 @@ internal sealed class StructuresHarness
     {
         _slots = slots;
         Machine = new(new KeyCacheMemory(1024 * 1024, secret: 7), Heard) { Budgets = budgets ?? RedisBudgets.Default };
-        Machine.Hold(slots);
+        Machine.SetInitialSlots(slots);
         Store = new CheckedStore(Machine);
         Machine.Open(Store);
     }
@@ -95,7 +95,7 @@ internal sealed class StructuresHarness
         _batch.Write(command, Database, Protocol, isTransaction: false, User, IsNew);
         byte[] entry = command.ToArray();
         Machine.Apply(Next(entry, entry), Store, new ByteWriter());
-        Machine.Finish(Store);
+        Machine.FlushBufferedWrites(Store);
         return new WeakReference(entry);
     }
 
@@ -142,12 +142,12 @@ internal sealed class StructuresHarness
     /// <summary>Does what is due, as the host does.</summary>
     public void Tick()
     {
-        Machine.NoteTime(Clock, HybridTime.FromUnixMilliseconds(UnixTime), Level, Store);
-        Machine.Finish(Store);
+        Machine.OnEntryTime(Clock, HybridTime.FromUnixMilliseconds(UnixTime), Level, Store);
+        Machine.FlushBufferedWrites(Store);
         while (Machine.NextDeadline is { } next && next <= Clock)
         {
             Machine.ApplyTimer(new LogIndex(++_index), Clock, Store);
-            Machine.Finish(Store);
+            Machine.FlushBufferedWrites(Store);
         }
     }
 
@@ -155,7 +155,7 @@ internal sealed class StructuresHarness
     public void Restart()
     {
         Machine = new(new KeyCacheMemory(1024 * 1024, secret: 7), Heard) { Budgets = Machine.Budgets };
-        Machine.Hold(_slots);
+        Machine.SetInitialSlots(_slots);
         Machine.Open(Store);
     }
 
@@ -182,7 +182,7 @@ internal sealed class StructuresHarness
         var reply = new ByteWriter();
         Machine.Apply(Next(command), Store, reply);
         Steps?.RunRest();
-        Machine.Finish(Store);
+        Machine.FlushBufferedWrites(Store);
         return reply.ToArray();
     }
 
@@ -194,7 +194,7 @@ internal sealed class StructuresHarness
         Machine.PrefetchFor(command.Written, Store);
         Machine.Apply(Next(command.Written), Store, reply);
         Steps?.RunRest();
-        Machine.Finish(Store);
+        Machine.FlushBufferedWrites(Store);
         if (reply.Length == 0) { return ""; } // Nobody waits for it, and it is long.
         Database = reply.Written[0] & CommandBatch.DatabaseBits; // The rest says whether the reply is whole.
         LastReply = reply.Written[1..].ToArray();

@@ -76,7 +76,7 @@ public sealed class SubscriberTableTests
         var reply = new ByteWriter();
         var command = new CommittedCommand(new LogIndex(1), default, payload) { Level = FeatureLevel.OneRedis - 1 };
         _redis.Machine.Apply(command, _redis.Store, reply);
-        _redis.Machine.Finish(_redis.Store);
+        _redis.Machine.FlushBufferedWrites(_redis.Store);
         return StructuresHarness.Text(reply.Written[1..]);
     }
 }

@@ -120,7 +120,7 @@ public sealed class ClusterMoveTests
         SimNode away = cluster.Nodes.First(node => node != cluster.LeaderOf(ShardId.First));
         away.Crash(SimCrash.Mixed);
         Upgrade(cluster);
-        cluster.RunUntil(c => c.Nodes.Count(node => node.Core?.Map.Keeper == ShardId.Cluster) == 2, TimeSpan.FromSeconds(20));
+        cluster.RunUntil(c => c.Nodes.Count(node => node.Core?.Map.MapShard == ShardId.Cluster) == 2, TimeSpan.FromSeconds(20));
         for (int i = 0; getsSnapshot && i < 300; i++) { Do(cluster, ShardId.First, new KvCommand.Put("filler"u8.ToArray(), new byte[1000])); }
         away.Start();
         CheckMoved(cluster);
@@ -134,7 +134,7 @@ public sealed class ClusterMoveTests
         Fill(cluster);
         long until = cluster.Now + 10_000_000;
         cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(11));
-        Assert.All(cluster.Nodes, static node => Assert.Equal((ShardId.First, false), (node.Core!.Map.Keeper, node.Disk.Exists($"shards/{ShardId.Cluster.Value}"))));
+        Assert.All(cluster.Nodes, static node => Assert.Equal((ShardId.First, false), (node.Core!.Map.MapShard, node.Disk.Exists($"shards/{ShardId.Cluster.Value}"))));
     }
 
     private static void Fill(SimCluster cluster)
@@ -151,7 +151,7 @@ public sealed class ClusterMoveTests
         foreach (SimNode node in cluster.Nodes) { node.Do(static core => core.Level = FeatureLevel.ClusterGroup); }
     }
 
-    private static bool HasMoved(SimCluster cluster) => cluster.Nodes.All(static node => node.Core?.Map.Keeper == ShardId.Cluster);
+    private static bool HasMoved(SimCluster cluster) => cluster.Nodes.All(static node => node.Core?.Map.MapShard == ShardId.Cluster);
 
     private static void CheckMoved(SimCluster cluster)
     {
@@ -181,9 +181,9 @@ public sealed class ClusterMoveTests
             c =>
             {
                 if (answer is not (null or KvReply.Refused { Refusal: KvRefusal.KeptElsewhere })) { return true; }
-                if (c.Now < askAt || c.LeaderOf(shard ?? c.Nodes.Max(static node => node.Core?.Map.Keeper ?? ShardId.First)) is not { } leader) { return false; }
+                if (c.Now < askAt || c.LeaderOf(shard ?? c.Nodes.Max(static node => node.Core?.Map.MapShard ?? ShardId.First)) is not { } leader) { return false; }
                 askAt = c.Now + 8_000_000;
-                leader.Do(core => core.Propose(new Command { Shard = shard ?? core.Map.Keeper, Command = payload, Done = reply => (answer, askAt) = (reply, 0) }));
+                leader.Do(core => core.Propose(new Command { Shard = shard ?? core.Map.MapShard, Command = payload, Done = reply => (answer, askAt) = (reply, 0) }));
                 return false;
             },
             TimeSpan.FromSeconds(60));

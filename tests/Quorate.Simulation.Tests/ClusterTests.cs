@@ -21,7 +21,7 @@ public sealed class ClusterTests
         var workload = new RegisterWorkload();
         cluster.Run(TimeSpan.FromSeconds(30), workload);
         History history = workload.History;
-        Assert.Equal(0, history.Unknown);
+        Assert.Equal(0, history.UnknownCount);
         Assert.True(workload.Acknowledged >= 300, $"only {workload.Acknowledged} writes: the run proves too little");
         cluster.RunUntil(c => c.ReplicasAgree(), within: TimeSpan.FromSeconds(5));
         workload.Check();
@@ -176,7 +176,7 @@ public sealed class ClusterTests
         workload.Check();
         Assert.True(workload.Acknowledged >= 10, $"only {workload.Acknowledged} writes: the run proves too little");
 
-        void Change(ImmutableArray<(MembershipStep, ReplicaId)> steps, ImmutableArray<ReplicaPlace> places)
+        void Change(ImmutableArray<(MembershipStep, ReplicaId)> steps, ImmutableArray<ReplicaLocation> places)
         {
             ProposeOutcome outcome = ProposeOutcome.NotLeader;
             Reach(c =>

@@ -114,12 +114,12 @@ public sealed class KafkaTakeoverTests
             _keyspace = _cluster.Created.Find("events")!;
             ShardId[] shards = [.. _keyspace.Shards];
             for (int i = 0; replicas == 0 && i < shards.Length; i++) { Lead(shards[i], _cluster.Nodes[i]); }
-            if (standbys > 1) { Lead(First, _cluster.Nodes.First(node => !shards[1..].Any(node.Core!.Shows))); }
+            if (standbys > 1) { Lead(First, _cluster.Nodes.First(node => !shards[1..].Any(node.Core!.CanServe))); }
 
             SimKafkaDoor door = _cluster.KafkaOf(First);
             Pass(seconds: 3);
             _cluster.RunUntil(_ => Surveys().All(static survey => survey.IsConsistentStandby), Within);
-            SimNode member = _cluster.Nodes.First(node => replicas == 0 || !node.Core!.Shows(shards[1]));
+            SimNode member = _cluster.Nodes.First(node => replicas == 0 || !node.Core!.CanServe(shards[1]));
             _link = SimKafkaLink.TryOpen(door, _cluster.ClientLinks.NextClient(), member.Index, new Prng(1))!;
             _link.ClientId = Listings.CommandLineClientId; // Its member forwards the records.
         }
@@ -194,7 +194,7 @@ public sealed class KafkaTakeoverTests
         {
             CatchUp();
             SimNode leader = _cluster.LeaderOf(shard)!;
-            IEnumerable<ShardId> held = _keyspace.Shards.Where(HolderOf(shard).Core!.Shows);
+            IEnumerable<ShardId> held = _keyspace.Shards.Where(HolderOf(shard).Core!.CanServe);
             Assert.Equal(shard, Assert.Single(held, each => _cluster.LeaderOf(each) == leader));
             _cluster.Network.Cut(leader.Index, HolderOf(shard).Index, isCut: true);
         }
@@ -208,7 +208,7 @@ public sealed class KafkaTakeoverTests
             Pass(seconds: 5);
             var shown = RecoveryPlan.Make(Surveys());
             Assert.True(shown.KeepsTransactions);
-            var request = new RecoveryRequest(shown.GivenUp);
+            var request = new RecoveryRequest(shown.DeclaredLost);
             _cluster.RunUntil(_ => Recover(request), Within);
             _cluster.RunUntil(_ => Read(First, IsResynchronized), Within);
             return (RecordsIn(0), RecordsIn(1), Read(First, OffsetIn));
@@ -221,14 +221,14 @@ public sealed class KafkaTakeoverTests
 
         private static long OffsetIn(IReadView first) => GroupQueries.FindOffset(first, 1, Topic, 0)?.Offset ?? -1;
 
-        private SimNode HolderOf(ShardId shard) => _standbys.First(node => node.Core!.Shows(shard));
+        private SimNode HolderOf(ShardId shard) => _standbys.First(node => node.Core!.CanServe(shard));
 
-        private RecoverySurvey[] Surveys() => [.. _standbys.Select(static node => node.Core!.Survey())];
+        private RecoveryReport[] Surveys() => [.. _standbys.Select(static node => node.Core!.GetRecoveryReport())];
 
         private bool Recover(RecoveryRequest request)
         {
             var plan = RecoveryPlan.Make(Surveys(), request);
-            Assert.Null(plan.Objection);
+            Assert.Null(plan.RefusalReason);
             foreach (RecoveryOrder order in plan.Orders)
             {
                 _standbys.Single(node => node.Id == order.Member).Do(core => Assert.Null(core.Recover(order)));

@@ -191,7 +191,7 @@ public sealed class KeyspaceTests
             {
                 if (!known.TryGetValue((node, node.Lives), out Dictionary<ShardId, ShardStatus>? states)) { known[(node, node.Lives)] = states = []; }
                 var changed = new List<(ShardId Shard, ShardStatus? Status)>();
-                node.Core!.SystemLoop.TakeStatuses(changed);
+                node.Core!.SystemLoop.DrainChangedStatuses(changed);
                 foreach ((ShardId shard, ShardStatus? status) in changed)
                 {
                     if (status is null) { states.Remove(shard); }
@@ -222,7 +222,7 @@ public sealed class KeyspaceTests
             $"quorate sim --scenario keyspaces --seed {result.Seed}: {result.Failure!.Net}: {result.Failure.Message}")));
     }
 
-    private static void Change(SimCluster cluster, MembershipChange change, ReplicaPlace[] places)
+    private static void Change(SimCluster cluster, MembershipChange change, ReplicaLocation[] places)
     {
         ProposeOutcome outcome = ProposeOutcome.NotLeader;
         cluster.RunUntil(

@@ -39,8 +39,8 @@ public sealed class LeaderTests
         cluster.Run(TimeSpan.FromSeconds(5), []);
         Assert.All(cluster.Shards, shard => Assert.Same(first, cluster.LeaderOf(shard)));
         Assert.All(
-            first.Core!.Placements()!.Nodes.SelectMany(static member => member.Load!.Shards),
-            static held => Assert.InRange(held.State, 0UL, 1UL));
+            first.Core!.GetPlacementReport()!.Nodes.SelectMany(static member => member.Load!.Shards),
+            static held => Assert.InRange(held.PackedState, 0UL, 1UL));
     }
 
     [Fact]
@@ -77,7 +77,7 @@ public sealed class LeaderTests
         {
             bool moves = false;
             cluster.Changed += (_, change) => moves |= change.Shard == Shard && change.Name == "leader-moves";
-            leader.Do(core => core.Runner!.LeadElsewhere(Shard, target.Id));
+            leader.Do(core => core.Runner!.TransferLeadership(Shard, target.Id));
             cluster.Run(TimeSpan.FromMilliseconds(300), []);
             return moves;
         }
@@ -94,7 +94,8 @@ public sealed class LeaderTests
         chosen.Resume();
         cluster.RunUntil(c => c.ReplicasAgree() && c.Shards.Count(shard => c.LeaderOf(shard) == chosen) == 2, Within);
         Assert.DoesNotContain(
-            chosen.Core!.Placements()!.Nodes.SelectMany(static one => one.Load!.Shards), static held => held.IsPinned);
+            chosen.Core!.GetPlacementReport()!.Nodes.SelectMany(static one => one.Load!.Shards),
+            static held => held.IsPinned);
     }
 
     private static SimNode Follower(SimCluster cluster) =>

@@ -27,9 +27,9 @@ public sealed class PlacementTests
             SimNode node = Fill(cluster);
             int lives = node.Lives;
             node.CutPowerAtChange(node.Disk.Changes + change, "P3");
-            Place(cluster, node, ReplicaPart.None);
+            Place(cluster, node, ReplicaRole.None);
             cluster.RunUntil(_ => IsGone(node), TimeSpan.FromSeconds(30));
-            Place(cluster, node, ReplicaPart.Voter);
+            Place(cluster, node, ReplicaRole.Voter);
             cluster.RunUntil(_ => ValueOf(node) == "v", TimeSpan.FromSeconds(30));
             wasCut = node.Lives > lives;
             cuts += wasCut ? 1 : 0;
@@ -72,9 +72,9 @@ public sealed class PlacementTests
         var ids = new HashSet<ReplicaId> { node.Core!.StatusOf(Shard)!.Replica };
         for (int i = 0; i < 8; i++)
         {
-            Place(cluster, node, ReplicaPart.None);
+            Place(cluster, node, ReplicaRole.None);
             cluster.RunUntil(_ => IsGone(node), TimeSpan.FromSeconds(30));
-            Place(cluster, node, ReplicaPart.Voter);
+            Place(cluster, node, ReplicaRole.Voter);
             cluster.RunUntil(_ => ValueOf(node) is not null, TimeSpan.FromSeconds(30));
             for (int n = 0; n < 10; n++) { Do(cluster, Shard, new KvCommand.Put("k"u8.ToArray(), System.Text.Encoding.UTF8.GetBytes($"{i} {n}")), node); }
             cluster.RunUntil(_ => ValueOf(node) == $"{i} 9", TimeSpan.FromSeconds(10));
@@ -94,7 +94,7 @@ public sealed class PlacementTests
         long until = cluster.Now + 3_000_000;
         cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(4));
         SimNode going = cluster.Nodes.First(node => node != dead && node != cluster.LeaderOf(Shard));
-        Place(cluster, going, ReplicaPart.None);
+        Place(cluster, going, ReplicaRole.None);
         until = cluster.Now + 3_000_000;
         cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(4));
         Do(cluster, Shard, new KvCommand.Put("k"u8.ToArray(), "w"u8.ToArray()));
@@ -135,7 +135,7 @@ public sealed class PlacementTests
         (SimNode leaves, SimNode stays) = (cluster.Nodes[0], cluster.Nodes[1]);
         foreach (SimNode node in cluster.Nodes) { Do(cluster, ShardId.Cluster, new KvCommand.MemberSeed([new MemberRecord(node.Id.Value, $"n{node.Id.Value}", [$"http://n{node.Id.Value}:1"], [])])); }
         foreach (SimNode node in cluster.Nodes) { Do(cluster, ShardId.Cluster, new KvCommand.MemberPublish(node.Id.Value, $"n{node.Id.Value}", [])); }
-        Place(cluster, stays, ReplicaPart.None);
+        Place(cluster, stays, ReplicaRole.None);
         long next = 0;
         cluster.RunUntil(
             c =>
@@ -144,7 +144,7 @@ public sealed class PlacementTests
                 if (c.Now < next || c.LeaderOf(ShardId.Cluster) is not { } leader) { return false; }
                 next = c.Now + 300_000;
                 leader.Do(core => SimCluster.Propose(core, new KvCommand.MemberRemove(leaves.Id.Value), static _ => { }));
-                leader.Do(core => core.Place(new(Shard, stays.Id, ReplicaPart.Voter)));
+                leader.Do(core => core.Place(new(Shard, stays.Id, ReplicaRole.Voter)));
                 return false;
             },
             TimeSpan.FromSeconds(60));
@@ -162,7 +162,7 @@ public sealed class PlacementTests
         Fill(cluster);
         Do(cluster, ShardId.Cluster, new KvCommand.KeyspaceCopies("a", 3));
         for (byte key = 0; key < 100; key++) { Do(cluster, Shard, new KvCommand.Put(new byte[] { key }, new byte[100])); } // The log is too short for a new member.
-        cluster.RunUntil(c => Placed() is { Members.Length: 3 } placed && placed.Wanted.SequenceEqual(placed.Members) && c.ReplicasAgree(), TimeSpan.FromSeconds(30));
+        cluster.RunUntil(c => Placed() is { Members.Length: 3 } placed && placed.Desired.SequenceEqual(placed.Members) && c.ReplicasAgree(), TimeSpan.FromSeconds(30));
 
         NodeCore leader = cluster.LeaderOf(Shard)!.Core!;
         TakeAll(leader); // What it has saved up.
@@ -170,15 +170,19 @@ public sealed class PlacementTests
         long until = cluster.Now + 2_000_000;
         cluster.RunUntil(c => (taken += TakeAll(leader)) >= 0 && c.Now >= until, TimeSpan.FromSeconds(3));
         Assert.InRange(taken, 1.9 * limit, 2.1 * limit);
-        Assert.True(leader.SystemLoop.MaySend(ShardId.First, Piece), "what all members hold is held up");
+        Assert.True(leader.SystemLoop.MaySendSnapshotChunk(ShardId.First, Piece), "what all members hold is held up");
 
-        SimNode receiver = cluster.Nodes.Single(node => Placed().On(node.Id) is null);
-        NodeId giver = Placed().Wanted.First(placement => placement.Node != leader.Config.Node).Node;
+        SimNode receiver = cluster.Nodes.Single(node => Placed().DesiredOn(node.Id) is null);
+        NodeId giver = Placed().Desired.First(placement => placement.Node != leader.Config.Node).Node;
         until = cluster.Now + 1_500_000;
         cluster.RunUntil(c => c.Now >= until, TimeSpan.FromSeconds(2));
-        foreach (SimNode node in cluster.Nodes) { Assert.True(node.Core!.SystemLoop.MaySend(Shard, (int)(4 * limit))); }
+        foreach (SimNode node in cluster.Nodes)
+        {
+            Assert.True(node.Core!.SystemLoop.MaySendSnapshotChunk(Shard, (int)(4 * limit)));
+        }
+
         long asked = cluster.Now;
-        receiver.Do(core => core.Move(new(Shard, Placed().WantedAt, receiver.Id, giver), static outcome => Assert.Equal(RequestOutcome.Done, outcome)));
+        receiver.Do(core => core.Move(new(Shard, Placed().DesiredAt, receiver.Id, giver), static outcome => Assert.Equal(RequestOutcome.Done, outcome)));
         cluster.RunUntil(_ => ValueOf(receiver) == "v", TimeSpan.FromSeconds(30));
         Assert.InRange(cluster.Now - asked, 2_900_000, 4_000_000);
 
@@ -187,7 +191,7 @@ public sealed class PlacementTests
         long TakeAll(NodeCore core)
         {
             long bytes = 0;
-            while (bytes < 2 * limit && core.SystemLoop.MaySend(Shard, Piece)) { bytes += Piece; }
+            while (bytes < 2 * limit && core.SystemLoop.MaySendSnapshotChunk(Shard, Piece)) { bytes += Piece; }
             return bytes;
         }
     }
@@ -203,11 +207,11 @@ public sealed class PlacementTests
     }
 
     // Until the map says so: who leads the cluster's group may die with it.
-    private static void Place(SimCluster cluster, SimNode node, ReplicaPart part) => cluster.RunUntil(
+    private static void Place(SimCluster cluster, SimNode node, ReplicaRole part) => cluster.RunUntil(
         c =>
         {
             if (c.LeaderOf(ShardId.Cluster) is not { Core.Map.Placements: { } table } leader) { return false; }
-            if ((table.Find(Shard)!.On(node.Id) is null) == (part == ReplicaPart.None)) { return true; }
+            if ((table.Find(Shard)!.DesiredOn(node.Id) is null) == (part == ReplicaRole.None)) { return true; }
             leader.Do(core => core.Place(new(Shard, node.Id, part)));
             return false;
         },

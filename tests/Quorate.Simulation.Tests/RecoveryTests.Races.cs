@@ -163,11 +163,11 @@ public sealed partial class RecoveryTests
     {
         Membership after = Membership.Empty with { Voters = [new(1)], Learners = [new(3)] };
         Membership before = after with { Voters = [new(1), new(2)] };
-        ReplicaSurvey voter = voterKnows ? SurveyOf(1, commit: 9, [after]) : SurveyOf(1, commit: 8, [before, after]);
+        RecoveryReplica voter = voterKnows ? SurveyOf(1, commit: 9, [after]) : SurveyOf(1, commit: 8, [before, after]);
         var shard = new SurvivingShard(new(ShardId.First, "default"), [voter, SurveyOf(3, commit: 9, [after])]);
         Assert.Equal(voterKnows, shard.HasQuorum);
 
-        static ReplicaSurvey SurveyOf(ulong id, ulong commit, ImmutableArray<Membership> known) =>
+        static RecoveryReplica SurveyOf(ulong id, ulong commit, ImmutableArray<Membership> known) =>
             new(ShardId.First, new(new(id), new(id)), new(1), new(new(9), new(1)), new(commit)) { Memberships = known };
     }
 
@@ -185,7 +185,7 @@ public sealed partial class RecoveryTests
         new QuorumLoss { Before = [splits] }.Mend(cluster, Within);
         Assert.False(IsOn());
 
-        bool IsOn() => cluster.LeaderOf(ShardId.Cluster)!.Core!.Keyspaces.Find("split")!.AutoSplit.IsOn;
+        bool IsOn() => cluster.LeaderOf(ShardId.Cluster)!.Core!.Keyspaces.Find("split")!.AutoSplit.IsEnabled;
     }
 
     // Goal: a member that hears no leader of the cluster may have been removed, so it must not keep leading any shard.
@@ -200,7 +200,7 @@ public sealed partial class RecoveryTests
         Declare(cluster, "old");
         cluster.RunUntil(static c => c.ReplicasAgree(), Within);
         ShardId shard = Declare(cluster, "new");
-        cluster.RunUntil(_ => member.Core!.Shows(shard), Within);
+        cluster.RunUntil(_ => member.Core!.CanServe(shard), Within);
         cluster.Network.Cut(keeper.Index, member.Index, isCut: true);
         member.Crash(SimCrash.LoseUnsynced);
         member.Start();
@@ -251,7 +251,7 @@ public sealed partial class RecoveryTests
         SimNode standby = cluster.Nodes[^1];
         cluster.AddStandby(Within);
         cluster.RunUntil(_ => standby.Core!.Map.IsStandby(standby.Id), Within);
-        Assert.Equal(StandbyState.None, standby.Core!.Survey().Standby);
+        Assert.Equal(StandbyState.None, standby.Core!.GetRecoveryReport().Standby);
         Assert.Equal(TimeSpan.MaxValue, standby.Core.StandbyLag);
     }
 

@@ -100,11 +100,11 @@ public sealed partial class RecoveryTests
         SimNode target = region.Unused;
         region.Cluster.Network.Cut(region.HoldersOf(region.Coordinator)[0].Index, target.Index, isCut: true);
         region.BeginMove(region.Participant);
-        region.Cluster.RunUntil(_ => target.Core!.Shows(region.Participant), Within);
+        region.Cluster.RunUntil(_ => target.Core!.CanServe(region.Participant), Within);
         Pass(region.Cluster, seconds: 3);
         region.CutOff(region.Participant, target);
         region.Transfer();
-        region.Cluster.Nodes[2].Do(core => core.Place(new(region.Participant, old.Id, ReplicaPart.None)));
+        region.Cluster.Nodes[2].Do(core => core.Place(new(region.Participant, old.Id, ReplicaRole.None)));
         region.Cluster.RunUntil(_ => old.Core!.StatusOf(region.Participant) is null, Within);
         region.Cluster.Network.Cut(region.HoldersOf(region.Coordinator)[0].Index, target.Index, isCut: false);
         Pass(region.Cluster, seconds: 3);
@@ -137,7 +137,7 @@ public sealed partial class RecoveryTests
         ShardId[] shards = [.. "abcde".Select(name => Create(cluster, $"{name}", 1, 2, 3))];
         AwaitConsistency(cluster);
         Assert.All(shards, shard => Assert.Equal(6, Holders(shard)));
-        cluster.Nodes[3].Do(static core => core.ChangeMap(HostCommand.DistributeStandby, static _ => { }));
+        cluster.Nodes[3].Do(static core => core.ProposeMapChange(HostCommand.DistributeStandby, static _ => { }));
         cluster.RunUntil(
             c =>
             {
@@ -145,9 +145,9 @@ public sealed partial class RecoveryTests
                 return shards.All(shard => Holders(shard) == 3) && c.ReplicasAgree();
             },
             Within);
-        Assert.All(cluster.Nodes[3..], node => Assert.InRange(shards.Count(node.Core!.Shows), 1, 4));
+        Assert.All(cluster.Nodes[3..], node => Assert.InRange(shards.Count(node.Core!.CanServe), 1, 4));
 
-        int Holders(ShardId shard) => cluster.Nodes[3..].Count(node => node.Core!.Shows(shard));
+        int Holders(ShardId shard) => cluster.Nodes[3..].Count(node => node.Core!.CanServe(shard));
     }
 
     [Fact]
@@ -175,7 +175,7 @@ public sealed partial class RecoveryTests
         foreach (ShardId shard in new[] { coordinator, participant })
         {
             cluster.AskUntil(
-                map => map.Wants(late.Id, shard), Within,
+                map => map.ShouldHost(late.Id, shard), Within,
                 core => StandbyMoves.Add(core, core.Map.Placements!.Find(shard)!, late.Id));
         }
 
@@ -211,11 +211,11 @@ public sealed partial class RecoveryTests
     {
         var shown = RecoveryPlan.Make(Surveys(survivors));
         Assert.False(shown.KeepsTransactions);
-        Assert.Contains(reason, shown.Gap, StringComparison.Ordinal);
-        var refused = RecoveryPlan.Make(Surveys(survivors), new(shown.GivenUp));
-        Assert.Contains(reason, refused.Objection, StringComparison.Ordinal);
+        Assert.Contains(reason, shown.TakeoverRisk, StringComparison.Ordinal);
+        var refused = RecoveryPlan.Make(Surveys(survivors), new(shown.DeclaredLost));
+        Assert.Contains(reason, refused.RefusalReason, StringComparison.Ordinal);
         Assert.Empty(refused.Orders);
-        Assert.NotEmpty(RecoveryPlan.Make(Surveys(survivors), new(shown.GivenUp) { AllowsPartial = true }).Orders);
+        Assert.NotEmpty(RecoveryPlan.Make(Surveys(survivors), new(shown.DeclaredLost) { AllowsPartial = true }).Orders);
     }
 
     // The three full members lead the coordinator, the participant and the map. No standby member has both shards.
@@ -248,7 +248,7 @@ public sealed partial class RecoveryTests
         public SimNode[] HoldersOf(ShardId shard)
         {
             ShardMap map = Cluster.Nodes.First(static node => node.Core is not null).Core!.Map;
-            return [.. Cluster.Nodes[3..].Where(node => map.Wants(node.Id, shard))];
+            return [.. Cluster.Nodes[3..].Where(node => map.ShouldHost(node.Id, shard))];
         }
 
         public void CutOff(ShardId shard, params SimNode[] nodes)
@@ -260,7 +260,7 @@ public sealed partial class RecoveryTests
         {
             SimNode target = Unused;
             Cluster.AskUntil(
-                map => map.Wants(target.Id, shard), Within,
+                map => map.ShouldHost(target.Id, shard), Within,
                 core => StandbyMoves.Add(core, core.Map.Placements!.Find(shard)!, target.Id));
             return target;
         }

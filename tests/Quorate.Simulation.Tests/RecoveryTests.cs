@@ -23,17 +23,17 @@ public sealed partial class RecoveryTests
         SimNode leader = cluster.LeaderOf(ShardId.First)!;
         var minorityLost = RecoveryPlan.Make(Surveys(cluster.Nodes[..2]));
         Assert.True(minorityLost.IsDone);
-        Assert.Empty(minorityLost.GivenUp);
+        Assert.Empty(minorityLost.DeclaredLost);
 
         ImmutableArray<NodeId> others = [.. cluster.Nodes.Remove(leader).Select(static node => node.Id)];
         var refused = RecoveryPlan.Make(Surveys([leader]), new(others));
-        Assert.Equal<NodeId>(others, refused.StillAnswering);
-        Assert.NotNull(refused.Objection);
+        Assert.Equal<NodeId>(others, refused.StillReachable);
+        Assert.NotNull(refused.RefusalReason);
         Assert.Empty(refused.Orders);
 
         // The operator has confirmed only one of the two.
         SimNode[] survivors = Destroy(cluster, [.. cluster.Nodes.Remove(leader)]);
-        Assert.Contains("plan again", RecoveryPlan.Make(Surveys(survivors), new(others[..1])).Objection);
+        Assert.Contains("plan again", RecoveryPlan.Make(Surveys(survivors), new(others[..1])).RefusalReason);
     }
 
     [Theory]
@@ -78,7 +78,7 @@ public sealed partial class RecoveryTests
         cluster.RunUntil(static c => c.ReplicasAgree(), Within);
         NodeCore leader = cluster.LeaderOf(ShardId.Cluster)!.Core!;
         Assert.Equal(survivors.Select(static node => node.Id), leader.Map.Members.Select(static member => member.Node));
-        Assert.All(leader.Keyspaces.Shards, shard => Assert.Equal(3, leader.Map.HoldersOf(shard).Length));
+        Assert.All(leader.Keyspaces.Shards, shard => Assert.Equal(3, leader.Map.NodesHosting(shard).Length));
     }
 
     [Fact]
@@ -90,11 +90,11 @@ public sealed partial class RecoveryTests
         var change = new MembershipChange([(MembershipStep.AddLearner, id)], JointTransition.Auto, default);
         cluster.LeaderOf(ShardId.Cluster)!.Do(
             core => core.ChangeMembership(ShardId.Cluster, change, [new(id, learner.Id)]));
-        cluster.RunUntil(c => learner.Core!.Shows(ShardId.First) && c.ReplicasAgree(), Within);
+        cluster.RunUntil(c => learner.Core!.CanServe(ShardId.First) && c.ReplicasAgree(), Within);
 
         Recover(cluster, Destroy(cluster, [.. cluster.Nodes[..3]]));
         cluster.RunUntil(static c => c.ReplicasAgree(), Within);
-        Assert.Equal([new(id, learner.Id, ReplicaPart.Voter)], learner.Core!.Map.Members.AsEnumerable());
+        Assert.Equal([new(id, learner.Id, ReplicaRole.Voter)], learner.Core!.Map.Members.AsEnumerable());
     }
 
     // Goal: only a takeover skips the unborn shard of a split, so all its rounds must count as one.
@@ -105,9 +105,10 @@ public sealed partial class RecoveryTests
             Start(new() { Spares = 1, HasStandby = true, ClusterGroup = true, PlacesCopies = true });
         cluster.AddStandby(Within);
         SimNode standby = cluster.Nodes[3];
-        cluster.RunUntil(c => c.ReplicasAgree() && standby.Core!.Survey().Standby == StandbyState.Consistent, Within);
+        cluster.RunUntil(
+            c => c.ReplicasAgree() && standby.Core!.GetRecoveryReport().Standby == StandbyState.Consistent, Within);
         SimNode[] survivors = Destroy(cluster, [.. cluster.Nodes[..3]]);
-        var request = new RecoveryRequest(RecoveryPlan.Make(Surveys(survivors)).GivenUp);
+        var request = new RecoveryRequest(RecoveryPlan.Make(Surveys(survivors)).DeclaredLost);
         cluster.RunUntil(
             _ =>
             {
@@ -124,7 +125,7 @@ public sealed partial class RecoveryTests
         Assert.True(RecoveryPlan.Make(Surveys(survivors), request).IsTakeover);
 
         Recover(cluster, survivors);
-        cluster.RunUntil(_ => standby.Core!.Survey().Standby == StandbyState.None, Within);
+        cluster.RunUntil(_ => standby.Core!.GetRecoveryReport().Standby == StandbyState.None, Within);
     }
 
     [Fact]
@@ -142,9 +143,9 @@ public sealed partial class RecoveryTests
         cluster.Network.Cut(cluster.LeaderOf(parent)!.Index, standby.Index, isCut: true);
         Ask(
             cluster, new KvCommand.ShardSplit(parent.Value, 0),
-            _ => standby.Core.Keyspaces.Find(child)?.SplitInto(child) is { Stage: SplitStage.Done });
+            _ => standby.Core.Keyspaces.Find(child)?.SplitThatCreated(child) is { Stage: SplitStage.Done });
         Assert.Null(standby.Core.StatusOf(child));
-        cluster.LeaderOf(ShardId.Cluster)!.Do(core => core.Switch(standby.Id, static _ => { }));
+        cluster.LeaderOf(ShardId.Cluster)!.Do(core => core.BeginSwitchover(standby.Id, static _ => { }));
         cluster.RunUntil(_ => standby.Core.View.Standby == StandbyState.None, Within);
         Pass(cluster, seconds: 1);
         Assert.NotNull(standby.Core.StatusOf(child));
@@ -186,7 +187,8 @@ public sealed partial class RecoveryTests
         var create =
             new KvCommand.KeyspaceCreate("split", 0) { Machine = RedisKind.Machine.Id, Groups = 2, Copies = 1 };
         Ask(cluster, create, static core => core.Keyspaces.Find("split") is not null);
-        cluster.RunUntil(c => c.ReplicasAgree() && standby.Core!.Survey().Standby == StandbyState.Consistent, Within);
+        cluster.RunUntil(
+            c => c.ReplicasAgree() && standby.Core!.GetRecoveryReport().Standby == StandbyState.Consistent, Within);
         ShardId parent = standby.Core!.Keyspaces.Find("split")!.Groups[0].Shard;
         cluster.RunUntil(c => c.LeaderOf(parent) is not null, Within);
         cluster.LeaderOf(parent)!.Kill();
@@ -196,12 +198,12 @@ public sealed partial class RecoveryTests
         SimNode[] survivors = Destroy(cluster, [.. cluster.Nodes[..3]]);
 
         // Only the cluster group is forced at first, so the split stays in the map.
-        var request = new RecoveryRequest(RecoveryPlan.Make(Surveys(survivors)).GivenUp) { StartsEmpty = true };
+        var request = new RecoveryRequest(RecoveryPlan.Make(Surveys(survivors)).DeclaredLost) { StartsEmpty = true };
         cluster.RunUntil(
             c =>
             {
                 RecoveryOrder? order = c.LeaderOf(ShardId.Cluster) == standby
-                    ? new(standby.Id) { Expel = request.GivenUp }
+                    ? new(standby.Id) { RemoveMembers = request.DeclaredLost }
                     : RecoveryPlan.Make(Surveys(survivors), request).Orders.FirstOrDefault();
                 if (order is not null) { standby.Do(core => Assert.Null(core.Recover(order))); }
                 return standby.Core!.Map.Members.Length == 1;
@@ -209,12 +211,12 @@ public sealed partial class RecoveryTests
             Within);
         Pass(cluster, seconds: 3);
         Assert.True(IsSplitting());
-        Assert.Null(RecoveryPlan.Make(Surveys(survivors), request).Objection);
+        Assert.Null(RecoveryPlan.Make(Surveys(survivors), request).RefusalReason);
 
         Recover(cluster, survivors, startsEmpty: true);
-        cluster.RunUntil(_ => !IsSplitting() && standby.Core!.Survey().Standby == StandbyState.None, Within);
+        cluster.RunUntil(_ => !IsSplitting() && standby.Core!.GetRecoveryReport().Standby == StandbyState.None, Within);
 
-        bool IsSplitting() => standby.Core!.Keyspaces.Find("split")!.Splitting is not null;
+        bool IsSplitting() => standby.Core!.Keyspaces.Find("split")!.ActiveSplit is not null;
     }
 
     [Fact]
@@ -224,7 +226,7 @@ public sealed partial class RecoveryTests
         (SimNode survivor, SimNode added) = (cluster.Nodes[0], cluster.Nodes[3]);
         added.Crash(SimCrash.LoseUnsynced);
         Destroy(cluster, cluster.Nodes[1], cluster.Nodes[2]);
-        var request = new RecoveryRequest(RecoveryPlan.Make(Surveys([survivor])).GivenUp);
+        var request = new RecoveryRequest(RecoveryPlan.Make(Surveys([survivor])).DeclaredLost);
         Recover(cluster, [survivor]);
 
         var id = new ReplicaId(added.Id.Value);
@@ -232,7 +234,7 @@ public sealed partial class RecoveryTests
         survivor.Do(core => core.ChangeMembership(ShardId.Cluster, change, [new(id, added.Id)]));
         cluster.RunUntil(_ => survivor.Core!.StatusOf(ShardId.Cluster)!.Learners.Contains(added.Id), Within);
         var plan = RecoveryPlan.Make(Surveys([survivor]), request);
-        Assert.Equal((null, true), (plan.Objection, plan.IsDone));
+        Assert.Equal((null, true), (plan.RefusalReason, plan.IsDone));
     }
 
     // Method: the survivor stops hearing the leader of one of the two groups, or both, at each step of the move.
@@ -256,7 +258,7 @@ public sealed partial class RecoveryTests
             cluster.RunUntil(_ => isReached, Within);
             Recover(cluster, Destroy(cluster, [.. cluster.Nodes.Remove(survivor)]));
             cluster.RunUntil(static c => c.ReplicasAgree(), Within);
-            Assert.Equal(ShardId.Cluster, survivor.Core!.Map.Keeper);
+            Assert.Equal(ShardId.Cluster, survivor.Core!.Map.MapShard);
         }
     }
 
@@ -273,9 +275,9 @@ public sealed partial class RecoveryTests
         cluster.Network.Shape(static (from, to) => from + to == 3);
         cluster.Nodes[1].StartAnyway();
         cluster.Nodes[0].StartAnyway();
-        cluster.RunUntil(static c => c.Reported.GetValueOrDefault(NodeEvent.GivenUp) == 2, Within);
+        cluster.RunUntil(static c => c.Reported.GetValueOrDefault(NodeEvent.DeclaredLost) == 2, Within);
         cluster.Nodes[0].Crash(SimCrash.LoseUnsynced);
-        Assert.Equal(survivors[0].Id, NodeCore.GivenUpBy(cluster.Nodes[0].Disk));
+        Assert.Equal(survivors[0].Id, NodeCore.DeclaredLostBy(cluster.Nodes[0].Disk));
         SimulationException refusal = Assert.Throws<SimulationException>(cluster.Nodes[0].StartAnyway);
         Assert.Contains("gave this member up", refusal.Message, StringComparison.Ordinal);
     }
@@ -298,7 +300,7 @@ public sealed partial class RecoveryTests
         Assert.Equal(leads, HasLeader());
 
         cluster.Network.MendCuts();
-        cluster.RunUntil(static c => c.Reported.GetValueOrDefault(NodeEvent.GivenUp) == 2, Within);
+        cluster.RunUntil(static c => c.Reported.GetValueOrDefault(NodeEvent.DeclaredLost) == 2, Within);
         Pass(cluster, seconds: 10);
         Assert.Equal(leads, HasLeader());
         Assert.Equal(survivors[0].Id, Assert.Single(survivors[0].Core!.Map.Members).Node);
@@ -314,7 +316,7 @@ public sealed partial class RecoveryTests
         ShardId lone = Create(cluster, "lone", followers[0].Id.Value);
         foreach (SimNode node in followers[..2]) { node.Kill(); }
         followers[0].Start();
-        Assert.True(followers[0].Core!.IsHeldBack);
+        Assert.True(followers[0].Core!.IsCampaignBlocked);
         Pass(cluster, seconds: 2);
         Assert.Equal(followers[0], cluster.LeaderOf(lone));
     }
@@ -341,13 +343,13 @@ public sealed partial class RecoveryTests
     public void Surveys_and_orders_that_are_cut_short_are_rejected()
     {
         using SimCluster cluster = Start(new() { ClusterGroup = true });
-        byte[] survey = cluster.Nodes[0].Core!.Survey().Encode();
-        ImmutableArray<ReplicaPlace> places = [new(new(1), new(1))];
+        byte[] survey = cluster.Nodes[0].Core!.GetRecoveryReport().Encode();
+        ImmutableArray<ReplicaLocation> places = [new(new(1), new(1))];
         var order = new RecoveryOrder(new NodeId(1)) { Elections = [new(ShardId.First, new(9), places, places)] };
         byte[] bytes = order.Encode();
-        Assert.Equal(survey, RecoverySurvey.Decode(survey)!.Encode());
+        Assert.Equal(survey, RecoveryReport.Decode(survey)!.Encode());
         Assert.Equal(bytes, RecoveryOrder.Decode(bytes)!.Encode());
-        for (int end = 0; end < survey.Length; end++) { Assert.Null(RecoverySurvey.Decode(survey.AsSpan(0, end))); }
+        for (int end = 0; end < survey.Length; end++) { Assert.Null(RecoveryReport.Decode(survey.AsSpan(0, end))); }
         for (int end = 0; end < bytes.Length; end++) { Assert.Null(RecoveryOrder.Decode(bytes.AsSpan(0, end))); }
         RecoveryOrder noVoters = order with { Elections = [order.Elections[0] with { Voters = [] }] };
         Assert.Null(RecoveryOrder.Decode(noVoters.Encode()));
@@ -361,8 +363,8 @@ public sealed partial class RecoveryTests
         return cluster;
     }
 
-    private static RecoverySurvey[] Surveys(IEnumerable<SimNode> nodes) =>
-        [.. nodes.Select(static node => node.Core!.Survey())];
+    private static RecoveryReport[] Surveys(IEnumerable<SimNode> nodes) =>
+        [.. nodes.Select(static node => node.Core!.GetRecoveryReport())];
 
     // Returns the survivors, once they no longer hear the others.
     private static SimNode[] Destroy(SimCluster cluster, params SimNode[] lost)
@@ -382,12 +384,13 @@ public sealed partial class RecoveryTests
 
     private static void Recover(SimCluster cluster, SimNode[] survivors, bool startsEmpty = false)
     {
-        var request = new RecoveryRequest(RecoveryPlan.Make(Surveys(survivors)).GivenUp) { StartsEmpty = startsEmpty };
+        var request =
+            new RecoveryRequest(RecoveryPlan.Make(Surveys(survivors)).DeclaredLost) { StartsEmpty = startsEmpty };
         cluster.RunUntil(
             _ =>
             {
                 var plan = RecoveryPlan.Make(Surveys(survivors), request);
-                Assert.Null(plan.Objection);
+                Assert.Null(plan.RefusalReason);
                 foreach (RecoveryOrder order in plan.Orders)
                 {
                     survivors.Single(node => node.Id == order.Member).Do(core => Assert.Null(core.Recover(order)));

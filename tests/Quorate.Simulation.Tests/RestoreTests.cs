@@ -75,7 +75,7 @@ public sealed class RestoreTests
             {
                 if (late.Core is not { } core || (!isDefault && core.Keyspaces.Find("copy") is null)) { return false; }
                 using IReadView? view = core.OpenLocalView(shard);
-                wasHidden |= view is null && core.StatusOf(shard) is not null && !core.Shows(shard);
+                wasHidden |= view is null && core.StatusOf(shard) is not null && !core.CanServe(shard);
                 if (view is null || (isDefault && KvQueries.CurrentRevision(view) == 1)) { return false; }
                 Assert.Equal(dump.Hash, StateHash.Of(kind.Create(), view));
                 return true;
@@ -200,7 +200,7 @@ public sealed class RestoreTests
         {
             Pass(cluster, seconds: 10);
             Assert.True(cluster.Reported.GetValueOrDefault("replica-damaged") >= life);
-            Assert.All(cluster.Nodes, static node => Assert.False(node.Core!.Shows(Copy)));
+            Assert.All(cluster.Nodes, static node => Assert.False(node.Core!.CanServe(Copy)));
             Write(cluster, kind, "k", $"{life}");
             Assert.Equal($"{life}", ValueAt(cluster.LeaderOf(Source)!, kind, Source, "k"));
             foreach (SimNode node in cluster.Nodes) { node.Crash(SimCrash.Mixed); }

@@ -85,7 +85,7 @@ public sealed class SiteHostTests : IDisposable
         Until(() => Keyspace.PlacedShards.Any(site => _cluster.LeaderOf(site) == spare));
         Pass(seconds: 3);
         Assert.Distinct(Keyspace.PlacedShards.SelectMany(HoldersOf));
-        Assert.Empty(Keeper.Placements()!.Plan.Steps);
+        Assert.Empty(Keeper.GetPlacementReport()!.Plan.Steps);
     }
 
     [Theory]
@@ -105,7 +105,7 @@ public sealed class SiteHostTests : IDisposable
         Until(() => Site(0) != one && _cluster.LeaderOf(Site(0)) == node && !node.Disk.Exists($"shards/{one.Value}"));
         Damage(peer, other, cannotOpen);
         Pass(seconds: 10);
-        Assert.True(Keyspace.Sites[0] is { IsAdded: true, IsFilling: true });
+        Assert.True(Keyspace.Sites[0] is { IsAddedLater: true, IsCatchingUp: true });
         Assert.Equal(other, Site(1));
 
         Write(node, Site(0), "filled");
@@ -126,13 +126,14 @@ public sealed class SiteHostTests : IDisposable
         var request = new RecoveryRequest([.. lost.Select(static node => node.Id)]) { StartsEmpty = true };
         Until(() =>
         {
-            var plan = RecoveryPlan.Make([RecoverySurvey.Decode(survivor.Core!.Survey().Encode())!], request);
+            var plan =
+                RecoveryPlan.Make([RecoveryReport.Decode(survivor.Core!.GetRecoveryReport().Encode())!], request);
             foreach (RecoveryOrder order in plan.Orders) { survivor.Do(core => core.Recover(order)); }
             return plan.IsDone;
         });
         Until(() => Keyspace.PlacedShards.All(site => _cluster.LeaderOf(site) == survivor));
         Assert.Equal([before[0]], before.Intersect(survivor.Core!.Shards));
-        Assert.Equal([false, true, true], Keyspace.Sites.Select(static site => site.IsFilling));
+        Assert.Equal([false, true, true], Keyspace.Sites.Select(static site => site.IsCatchingUp));
         Ask(new KvCommand.KeyspaceSites(Keyspace.Shard, Keyspace.SitesVersion, new(1, 1)) { Removed = Site(1) });
         Until(() => Keyspace.Sites.Length == 2);
     }
@@ -152,11 +153,11 @@ public sealed class SiteHostTests : IDisposable
         node.MarkDamaged(isInLog: false);
         if (!cannotOpen)
         {
-            node.Do(core => core.Damaged(site, new($"{files}/table", 0, "the test says so")));
+            node.Do(core => core.ReportCorruption(site, new($"{files}/table", 0, "the test says so")));
             return;
         }
 
-        var mark = new RepairMark(replica.LastGeneration, replica.Promises);
+        var mark = new RepairMark(replica.LastGeneration, replica.PromisedPosition);
         node.Kill();
         mark.Write(node.Disk, replica.Directory, "the test says so");
         node.Start();
@@ -167,14 +168,16 @@ public sealed class SiteHostTests : IDisposable
         _cluster = SimCluster.Start(
             1, new() { Nodes = nodes, AreAlike = true, ClusterGroup = true, PlacesCopies = true, Kinds = new(Kind) });
         Until(() => _cluster.LeaderOf(ShardId.Cluster)?.Core!.Map.Placements?.Traits.Count == nodes);
-        ImmutableArray<SitePlace> sites = SitePlaces.Choose(Keeper.Placements()!, regions, replicas, taken: []);
+        ImmutableArray<SitePlacement> sites =
+            SitePlacer.Choose(Keeper.GetPlacementReport()!, regions, replicas, occupied: []);
         Ask(new KvCommand.KeyspaceCreate("a", 0) { Machine = Kind.Id, Sites = sites, Quorums = new(1, 1) });
         Until(() => Keeper.Keyspaces.Count == 1 && _cluster.ReplicasAgree());
     }
 
     private ShardId Site(int position) => Keyspace.Sites[position].Shard;
 
-    private SimNode[] HoldersOf(ShardId site) => [.. _cluster.Nodes.Where(node => Keeper.Map.Wants(node.Id, site))];
+    private SimNode[] HoldersOf(
+        ShardId site) => [.. _cluster.Nodes.Where(node => Keeper.Map.ShouldHost(node.Id, site))];
 
     private void Until(Func<bool> condition) => _cluster.RunUntil(_ => condition(), TimeSpan.FromSeconds(60));
 
@@ -201,9 +204,9 @@ public sealed class SiteHostTests : IDisposable
     {
         private IStoreReader _store = EmptyStore.Instance;
 
-        public bool IsFilled => _store.TryGet("filled"u8, out _);
+        public bool IsCaughtUp => _store.TryGet("filled"u8, out _);
 
-        public void Finish(IStoreWriter store)
+        public void FlushBufferedWrites(IStoreWriter store)
         {
         }
 

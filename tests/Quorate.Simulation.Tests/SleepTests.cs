@@ -36,7 +36,7 @@ public sealed class SleepTests
             cluster.RunUntil(c => AllSleep(c) && c.ReplicasAgree(), within: TimeSpan.FromSeconds(20));
             var workload = new RegisterWorkload();
             cluster.Run(TimeSpan.FromSeconds(5), workload);
-            Assert.Equal(0, workload.History.Unknown);
+            Assert.Equal(0, workload.History.UnknownCount);
             workload.Check();
         }
     }
@@ -143,7 +143,7 @@ public sealed class SleepTests
             foreach (SimNode node in cluster.Nodes) { node.Start(); }
             cluster.RunUntil(static c => c.ReplicasAgree(), within: TimeSpan.FromSeconds(30));
             cluster.Run(TimeSpan.FromSeconds(5), workload);
-            Assert.Equal(0, workload.History.Unknown);
+            Assert.Equal(0, workload.History.UnknownCount);
             workload.Finish(cluster);
             workload.Check();
         }
@@ -259,5 +259,5 @@ public sealed class SleepTests
     }
 
     private static bool AllSleep(SimCluster cluster) =>
-        cluster.Nodes.All(node => node.Core is null || node.Core.Sleepers == node.Core.Shards.Length) && cluster.Shards.All(shard => cluster.LeaderOf(shard) is not null);
+        cluster.Nodes.All(node => node.Core is null || node.Core.SleepingReplicaCount == node.Core.Shards.Length) && cluster.Shards.All(shard => cluster.LeaderOf(shard) is not null);
 }

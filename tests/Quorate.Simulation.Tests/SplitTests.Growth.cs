@@ -23,7 +23,7 @@ public sealed partial class SplitTests
         Assert.All(KeyspaceOf(cluster)!.Groups, static one => Assert.Equal(2047, one.Slots.Last - one.Slots.First));
         Assert.Equal(
             [5, 3, 3, 3, 3, 3, 3, 3],
-            KeyspaceOf(cluster)!.Shards.Select(shard => cluster.Nodes[0].Core!.HoldersOf(shard).Length));
+            KeyspaceOf(cluster)!.Shards.Select(shard => cluster.Nodes[0].Core!.NodesHosting(shard).Length));
     }
 
     [Fact]
@@ -36,7 +36,7 @@ public sealed partial class SplitTests
         {
             cluster.RunUntil(c => KeyspaceOf(c) is { } now && !seen.Contains(StepOf(now)), Within);
             seen.Add(StepOf(KeyspaceOf(cluster)!));
-            if (KeyspaceOf(cluster) is { WantedShards: 0, IsSharded: true }) { break; }
+            if (KeyspaceOf(cluster) is { TargetShardCount: 0, IsSharded: true }) { break; }
             foreach (SimNode node in cluster.Nodes) { node.Kill(); }
             foreach (SimNode node in cluster.Nodes) { node.Start(); }
         }
@@ -44,7 +44,7 @@ public sealed partial class SplitTests
         AssertGrown(cluster, shards: 3);
 
         static (int, int, SplitStage?) StepOf(Keyspace now) =>
-            (now.ConvertedPercent, now.Splits.Length, now.Splitting?.Stage);
+            (now.ConvertedPercent, now.Splits.Length, now.ActiveSplit?.Stage);
     }
 
     [Fact]
@@ -55,10 +55,10 @@ public sealed partial class SplitTests
         Grow(cluster, shards: 2);
         long end = cluster.Now + 5_000_000;
         cluster.RunUntil(c => c.Now >= end, Within);
-        Assert.Equal((2, 0), (KeyspaceOf(cluster)!.WantedShards, KeyspaceOf(cluster)!.ConvertedPercent));
+        Assert.Equal((2, 0), (KeyspaceOf(cluster)!.TargetShardCount, KeyspaceOf(cluster)!.ConvertedPercent));
 
-        Change(cluster, new KvCommand.KeyspaceGrow("served-1", 1), static now => now.WantedShards == 0);
-        Assert.False(KeyspaceOf(cluster)!.AutoSplit.IsOn);
+        Change(cluster, new KvCommand.KeyspaceGrow("served-1", 1), static now => now.TargetShardCount == 0);
+        Assert.False(KeyspaceOf(cluster)!.AutoSplit.IsEnabled);
         Grow(cluster, shards: 2);
         Change(cluster, new KvCommand.KeyspaceUpdate("served-1", 1 << 30), static now => now.QuotaBytes > 1000);
         AssertGrown(cluster, shards: 2);
@@ -71,8 +71,8 @@ public sealed partial class SplitTests
         byte[] limit = RedisKind.Machine.LimitMemory!(1 << 24, "allkeys-lru")!;
         Ask(cluster, static _ => Parent, static _ => Parent, limit, static _ => true);
         Grow(cluster, shards: 2);
-        cluster.RunUntil(static c => KeyspaceOf(c) is { WantedShards: 0 }, Within);
-        Assert.True(KeyspaceOf(cluster) is { IsSharded: false, AutoSplit.IsOn: false });
+        cluster.RunUntil(static c => KeyspaceOf(c) is { TargetShardCount: 0 }, Within);
+        Assert.True(KeyspaceOf(cluster) is { IsSharded: false, AutoSplit.IsEnabled: false });
     }
 
     [Fact]
@@ -80,7 +80,7 @@ public sealed partial class SplitTests
     {
         using SimCluster cluster = Unsharded(nodes: 3);
         Grow(cluster, shards: 2);
-        cluster.RunUntil(static c => c.Nodes[0].Core!.Peek(Parent)!.Splits.IsOpen, Within);
+        cluster.RunUntil(static c => c.Nodes[0].Core!.Peek(Parent)!.Splits.RetainsChildRows, Within);
         cluster.Abandon(Parent);
         cluster.AskUntil(
             static map => map.Keyspaces.Count == 0, Within,
@@ -112,7 +112,7 @@ public sealed partial class SplitTests
     private static long SizeOfFirst(SimCluster cluster) => cluster.LeaderOf(Parent)!.Core!.StatusOf(Parent)!.DiskBytes;
 
     private static void Grow(SimCluster cluster, int shards) =>
-        Change(cluster, new KvCommand.KeyspaceGrow("served-1", shards), static now => now.WantedShards > 0);
+        Change(cluster, new KvCommand.KeyspaceGrow("served-1", shards), static now => now.TargetShardCount > 0);
 
     private static void Change(SimCluster cluster, KvCommand command, Func<Keyspace, bool> isDone) => cluster.AskUntil(
         map => isDone(map.Keyspaces.Find(Parent)!), Within,
@@ -120,10 +120,10 @@ public sealed partial class SplitTests
 
     private static void AssertGrown(SimCluster cluster, int shards)
     {
-        cluster.RunUntil(static c => KeyspaceOf(c) is { WantedShards: 0 } && c.ReplicasAgree(), Within);
+        cluster.RunUntil(static c => KeyspaceOf(c) is { TargetShardCount: 0 } && c.ReplicasAgree(), Within);
         Keyspace keyspace = KeyspaceOf(cluster)!;
         Assert.Equal((shards, SplitPolicy.Standard), (keyspace.Groups.Length, keyspace.AutoSplit));
-        Assert.Equal(default, keyspace.FirstSlotsOf(Parent));
+        Assert.Equal(default, keyspace.InitialSlotsOf(Parent));
         for (int key = 0; key < Keys; key++)
         {
             ShardId shard = keyspace.ShardOf(SlotOf(key));

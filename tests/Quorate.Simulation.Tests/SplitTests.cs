@@ -89,7 +89,7 @@ public sealed partial class SplitTests
         Assert.Equal((1, 2), (KeyspaceOf(cluster)!.Splits.Length, leader.Core!.Map.Members.Length));
 
         cluster.RunUntil(
-            static c => c.ReplicasAgree() && KeyspaceOf(c) is { Groups.Length: 3, Splitting: null }, within);
+            static c => c.ReplicasAgree() && KeyspaceOf(c) is { Groups.Length: 3, ActiveSplit: null }, within);
         Run(remove);
         Assert.Single(leader.Core!.Map.Members);
         Set(cluster, key: 0, "after");
@@ -126,7 +126,7 @@ public sealed partial class SplitTests
             BytesPerSecond = reason == SplitReason.Load ? 500 : 0,
         };
         cluster.AskUntil(
-            static map => map.Keyspaces.Find(Parent)!.AutoSplit.IsOn, within,
+            static map => map.Keyspaces.Find(Parent)!.AutoSplit.IsEnabled, within,
             core => SimCluster.Propose(core, policy, static _ => { }));
         var random = new Prng(7);
         int written = 0;
@@ -208,7 +208,7 @@ public sealed partial class SplitTests
         standby.Kill();
 
         Split(cluster);
-        cluster.RunUntil(static c => KeyspaceOf(c) is { Groups.Length: 3, Splitting: null }, within);
+        cluster.RunUntil(static c => KeyspaceOf(c) is { Groups.Length: 3, ActiveSplit: null }, within);
         Keyspace keyspace = KeyspaceOf(cluster)!;
         ShardId child = keyspace.Splits[0].Child.Shard;
         int moved = Enumerable.Range(0, Keys).First(key => keyspace.ShardOf(SlotOf(key)) == child);
@@ -280,19 +280,19 @@ public sealed partial class SplitTests
         cluster.RunUntil(
             static c => c.ReplicasAgree() && c.Nodes[1..].All(static node => node.Core!.StandbyLag < Within), Within);
         ShardId parent = KeyspaceOf(cluster)!.Shards.Last();
-        SimNode holder = cluster.Nodes[1..].Single(node => node.Core!.Shows(parent));
+        SimNode holder = cluster.Nodes[1..].Single(node => node.Core!.CanServe(parent));
         NodeCore other = cluster.Nodes[1..].Single(node => node != holder).Core!;
 
         cluster.Network.Cut(0, holder.Index, isCut: true);
         Change(cluster, new KvCommand.ShardSplit(parent.Value, 0), static now => !now.Splits.IsEmpty);
-        cluster.RunUntil(static c => KeyspaceOf(c) is { Splitting: null }, Within);
+        cluster.RunUntil(static c => KeyspaceOf(c) is { ActiveSplit: null }, Within);
         long end = cluster.Now + 1_000_000;
         cluster.RunUntil(c => c.Now >= end, Within);
-        Assert.Equal(SplitStage.Begun, other.Keyspaces.Find(Parent)!.Splitting?.Stage);
+        Assert.Equal(SplitStage.Begun, other.Keyspaces.Find(Parent)!.ActiveSplit?.Stage);
 
         cluster.Network.MendCuts();
-        cluster.RunUntil(_ => other.Keyspaces.Find(Parent)!.Splitting is null, Within);
-        Assert.True(holder.Core!.Shows(KeyspaceOf(cluster)!.Splits[0].Child.Shard));
+        cluster.RunUntil(_ => other.Keyspaces.Find(Parent)!.ActiveSplit is null, Within);
+        Assert.True(holder.Core!.CanServe(KeyspaceOf(cluster)!.Splits[0].Child.Shard));
     }
 
     private static void TakeOverAtEveryStep(bool parentSnapshot, bool mapSnapshot, int shards)
@@ -322,7 +322,7 @@ public sealed partial class SplitTests
 
             hasRebuilt |= TakeOver(cluster, within);
             cluster.RunUntil(
-                c => KeyspaceOf(c) is { Splitting: null, WantedShards: 0 } now
+                c => KeyspaceOf(c) is { ActiveSplit: null, TargetShardCount: 0 } now
                     && now.Groups.All(group => c.LeaderOf(group.Shard) == standby)
                     && now.Splits.All(split => !standby.Core!.Peek(split.Parent)!.Splits.HasRowsOf(split.Child.Shard)),
                 within);
@@ -365,12 +365,12 @@ public sealed partial class SplitTests
 
         if (shards == 1) { Grow(cluster, shards: 2); }
         else { Split(cluster); }
-        cluster.RunUntil(static c => KeyspaceOf(c) is { Splits.Length: 1, Splitting: null }, within);
+        cluster.RunUntil(static c => KeyspaceOf(c) is { Splits.Length: 1, ActiveSplit: null }, within);
         var again = new KvCommand.ShardSplit(KeyspaceOf(cluster)!.Splits[0].Child.Shard.Value, 0);
         cluster.AskUntil(
             static map => map.Keyspaces.Find(Parent)!.Splits.Length == 2, within,
             core => SimCluster.Propose(core, again, static _ => { }));
-        cluster.RunUntil(static c => KeyspaceOf(c) is { Splits.Length: 2, Splitting: null }, within);
+        cluster.RunUntil(static c => KeyspaceOf(c) is { Splits.Length: 2, ActiveSplit: null }, within);
 
         int kept = Enumerable.Range(0, Keys).First(key => KeyspaceOf(cluster)!.ShardOf(SlotOf(key)) == Parent);
         for (int i = 0; i < (parentSnapshot ? 200 : 0); i++)
@@ -395,10 +395,10 @@ public sealed partial class SplitTests
     {
         Keyspace keyspace = core.Keyspaces.Find(Parent)!;
         IEnumerable<string> replicas = keyspace.AllShards.Select(shard => core.Peek(shard) is { } replica
-            ? $"{replica.KnowsNoMembers} {replica.Splits.LastChild} "
+            ? $"{replica.IsUninitialized} {replica.Splits.LastChild} "
                 + $"{replica.Splits.HasSplitOff(replica.Splits.LastChild)}"
             : "missing");
-        return $"{keyspace.Splitting?.Stage}: {string.Join(',', replicas)}";
+        return $"{keyspace.ActiveSplit?.Stage}: {string.Join(',', replicas)}";
     }
 
     // Recovers without starting a shard empty. Returns true if a new shard had to be rebuilt from the old one.
@@ -415,8 +415,9 @@ public sealed partial class SplitTests
             {
                 if (c.Now < askAt) { return isDone; }
                 askAt = c.Now + 50_000;
-                var plan = RecoveryPlan.Make([RecoverySurvey.Decode(standby.Core!.Survey().Encode())!], request);
-                Assert.Null(plan.Objection);
+                var plan =
+                    RecoveryPlan.Make([RecoveryReport.Decode(standby.Core!.GetRecoveryReport().Encode())!], request);
+                Assert.Null(plan.RefusalReason);
                 Assert.DoesNotContain(plan.Shards, static shard => shard.IsLost);
                 foreach (RecoveryOrder order in plan.Orders)
                 {

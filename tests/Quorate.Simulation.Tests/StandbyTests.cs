@@ -23,7 +23,7 @@ public sealed class StandbyTests
         Pass(cluster, seconds: 3);
         cluster.AskUntil(
             map => map.Placements!.TraitsOf(standby.Id).Standby == StandbyRole.Promoting, Within,
-            core => core.Switch(standby.Id, static _ => { }));
+            core => core.BeginSwitchover(standby.Id, static _ => { }));
 
         var id = new ReplicaId(standby.Id.Value);
         var removal = new MembershipChange([(MembershipStep.Remove, id)], JointTransition.Auto, default);
@@ -31,7 +31,7 @@ public sealed class StandbyTests
             static map => map.Members.Length == 7, Within, core => core.ChangeMembership(ShardId.Cluster, removal, []));
         Assert.All(
             cluster.LeaderOf(ShardId.Cluster)!.Core!.Map.Members,
-            static member => Assert.Equal(ReplicaPart.Voter, member.Part));
+            static member => Assert.Equal(ReplicaRole.Voter, member.Role));
     }
 
     [Fact]
@@ -65,14 +65,15 @@ public sealed class StandbyTests
         foreach (SimNode node in full) { node.Crash(SimCrash.LoseUnsynced); }
         foreach (SimNode node in full) { node.Start(); }
         Pass(cluster, seconds: 20);
-        Assert.All(full, static node => Assert.True(node.Core!.AwaitsStandby));
+        Assert.All(full, static node => Assert.True(node.Core!.AwaitsTakeoverCheck));
         Assert.Null(cluster.LeaderOf(ShardId.Cluster));
         Assert.Null(cluster.LeaderOf(ShardId.First));
 
         if (isConfirmed) { full[0].Do(static core => core.RuleOutTakeover()); }
         else { cluster.Nodes[^1].Start(); }
         cluster.RunUntil(
-            c => c.LeaderOf(ShardId.First) is not null && full.All(static node => !node.Core!.IsHeldBack), Within);
+            c => c.LeaderOf(ShardId.First) is not null && full.All(static node => !node.Core!.IsCampaignBlocked),
+            Within);
     }
 
     // Goal: the running member clears the restarted one, although these two of five can elect no leader.
@@ -85,7 +86,7 @@ public sealed class StandbyTests
         Pass(cluster, seconds: 5);
         cluster.Nodes[1].Start();
         Assert.True(cluster.Nodes[1].Core!.TakeoverWait.IsPending);
-        cluster.RunUntil(static c => !c.Nodes[1].Core!.IsHeldBack, Within);
+        cluster.RunUntil(static c => !c.Nodes[1].Core!.IsCampaignBlocked, Within);
         Assert.Null(cluster.LeaderOf(ShardId.Cluster));
     }
 

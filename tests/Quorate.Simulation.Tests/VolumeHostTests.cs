@@ -64,7 +64,7 @@ public sealed class VolumeHostTests : IDisposable
         Pass(seconds: 5);
         Assert.True(HasFile(_holders[0]) && HasReplica(_holders[0]));
         Store(_others[0]);
-        Until(() => !HasFile(_holders[0]) && Placed.Wanted.SequenceEqual(Placed.Members));
+        Until(() => !HasFile(_holders[0]) && Placed.Desired.SequenceEqual(Placed.Members));
     }
 
     [Fact]
@@ -88,7 +88,7 @@ public sealed class VolumeHostTests : IDisposable
         var request = new RecoveryRequest([.. _cluster.Nodes.Except(survivors).Select(static node => node.Id)]);
         Until(() =>
         {
-            var plan = RecoveryPlan.Make([.. survivors.Select(static node => node.Core!.Survey())], request);
+            var plan = RecoveryPlan.Make([.. survivors.Select(static node => node.Core!.GetRecoveryReport())], request);
             foreach (RecoveryOrder order in plan.Orders)
             {
                 survivors.Single(node => node.Id == order.Member).Do(core => core.Recover(order));
@@ -99,7 +99,7 @@ public sealed class VolumeHostTests : IDisposable
         Pass(seconds: 5);
         Assert.True(HasFile(_holders[0]));
         Store(_others[0]);
-        Until(() => survivors.All(Votes) && Placed.Wanted.Length == 2);
+        Until(() => survivors.All(Votes) && Placed.Desired.Length == 2);
     }
 
     [Fact]
@@ -108,8 +108,8 @@ public sealed class VolumeHostTests : IDisposable
         SimNode node = _holders[0];
         string table = $"shards/3/{node.Disk.List("shards/3").Single(static name => name[0] == 'g')}/table";
         node.MarkDamaged(isInLog: false);
-        node.Do(core => core.Damaged(Volume, new(table, 0, "the test says so")));
-        Until(() => _cluster.Reported.ContainsKey("replica-set-aside") && node.Core!.Shows(Volume));
+        node.Do(core => core.ReportCorruption(Volume, new(table, 0, "the test says so")));
+        Until(() => _cluster.Reported.ContainsKey("replica-set-aside") && node.Core!.CanServe(Volume));
         Assert.True(HasFile(node));
         Ask(new KvCommand.KeyspaceDelete("a"));
         Until(() => !_holders.Any(HasFile));
@@ -123,7 +123,7 @@ public sealed class VolumeHostTests : IDisposable
         Assert.Equal(RequestOutcome.OverQuota, Report(_holders[0]));
         Until(() => _others.All(static node => node.Core!.Volumes.IsOverQuota(Volume)));
         Assert.Equal(new VolumeSize(FileBytes, 1), _others[0].Core!.Volumes.SizeOf(Volume));
-        Assert.True(Keeper.Core!.Placements()!.Held()[Volume].Bytes >= FileBytes);
+        Assert.True(Keeper.Core!.GetPlacementReport()!.LeadersAndSizes()[Volume].Bytes >= FileBytes);
         Ask(new KvCommand.KeyspaceUpdate("a", 2 * FileBytes));
         Until(() => !_cluster.Nodes.Any(static node => node.Core!.Volumes.IsOverQuota(Volume)));
     }
@@ -146,7 +146,7 @@ public sealed class VolumeHostTests : IDisposable
 
     private void BeginMove()
     {
-        Keeper.Do(core => core.Move(new(Volume, Placed.WantedAt, _others[0].Id, _holders[0].Id), static _ => { }));
+        Keeper.Do(core => core.Move(new(Volume, Placed.DesiredAt, _others[0].Id, _holders[0].Id), static _ => { }));
         Until(() => Votes(_others[0]) && !Votes(_holders[0]));
         Pass(seconds: 1);
     }
@@ -171,7 +171,7 @@ public sealed class VolumeHostTests : IDisposable
     {
         protected IStoreReader Store { get; private set; } = EmptyStore.Instance;
 
-        public void Finish(IStoreWriter store)
+        public void FlushBufferedWrites(IStoreWriter store)
         {
         }
 
@@ -196,7 +196,8 @@ public sealed class VolumeHostTests : IDisposable
 
         public static byte[] KeyOf(ReplicaId replica) => Encoding.ASCII.GetBytes($"has {replica}");
 
-        public bool CanSpare(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard) =>
+        public bool CanRemoveReplica(
+            ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard) =>
             voters.Where(isHeard).All(voter => Store.TryGet(KeyOf(voter), out _));
     }
 }

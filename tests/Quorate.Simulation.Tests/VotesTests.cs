@@ -178,7 +178,7 @@ public sealed class VotesTests
 
         static NodeId[] HoldersOf(SimCluster cluster) =>
         [
-            .. cluster.LeaderOf(ShardId.Cluster)?.Core!.Map.Placements!.Find(ShardId.First)!.Wanted
+            .. cluster.LeaderOf(ShardId.Cluster)?.Core!.Map.Placements!.Find(ShardId.First)!.Desired
                 .Select(static placement => placement.Node) ?? [],
         ];
     }

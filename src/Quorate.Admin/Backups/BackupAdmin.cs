@@ -118,7 +118,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
     {
         if (BackupShards.KeyspaceOf(_node, _shard) is not { } keyspace) { return RpcErrors.KeyspaceNotFound; }
         TransactionDoor? door = Door;
-        if (!keyspace.DataRole.IsWhole && !request.ShardByShard && door is not null
+        if (!keyspace.DataRole.IsOnlyDataShard && !request.ShardByShard && door is not null
             && _node.Level >= FeatureLevel.Transactions)
         {
             return await SendMoment(stream, door, call).ConfigureAwait(false);
@@ -236,7 +236,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
         while (true)
         {
             // A replica that is still being filled would answer once it is, and this call has not that much time.
-            if (_node.ShardCalls is not { } others || _node.Shows(shard))
+            if (_node.ShardCalls is not { } others || _node.CanServe(shard))
             {
                 ReadResult read = await _node.ReadAsync(shard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
                 if (read.View is { } view)
@@ -256,9 +256,9 @@ internal sealed class BackupAdmin(ServedKeyspace served)
             }
 
             bool hasCome = false;
-            var question = new ShardRequest(RpcServer.DoorName, shard, GroupDump.Ask(group), ChangesNothing: true)
+            var question = new ShardRequest(RpcServer.DoorName, shard, GroupDump.Ask(group), IsRetryable: true)
             {
-                Take = async piece =>
+                OnReplyChunk = async piece =>
                 {
                     hasCome = true;
                     await Send(stream, piece, left: 0, sha, call).ConfigureAwait(false);
@@ -266,7 +266,7 @@ internal sealed class BackupAdmin(ServedKeyspace served)
             };
 
             // No answer means that the replica has moved to this member meanwhile.
-            if (await others.AskAsync(question, call.Stop).ConfigureAwait(false) is not { } answer) { continue; }
+            if (await others.CallShardAsync(question, call.Stop).ConfigureAwait(false) is not { } answer) { continue; }
             return answer.Outcome != RequestOutcome.Done ? RpcErrors.Of(answer.Outcome)
                 : hasCome ? null
                 : RpcErrors.KeyspaceGroupsChange;

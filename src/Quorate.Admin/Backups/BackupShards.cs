@@ -62,7 +62,7 @@ internal static class BackupShards
         // Members without transactions do not know the question.
         ImmutableArray<MomentObstacle?> found = await ShardInspector.ForEachAsync(
             shards,
-            one => node.Level >= FeatureLevel.Transactions || node.Shows(one.Shard)
+            one => node.Level >= FeatureLevel.Transactions || node.CanServe(one.Shard)
                 ? AwaitPartsAsync(inspector, scheduler, one.Shard, stop)
                 : Task.FromResult<MomentObstacle?>(null)).ConfigureAwait(false);
         var obstacles = shards.Zip(found).ToDictionary(static one => one.First.Shard, static one => one.Second);
@@ -98,12 +98,14 @@ internal static class BackupShards
         ShardId[] ready =
         [
             .. keyspace.RedundantShards.Where(
-                shard => !keyspace.RoleOf(shard).IsFilling && node.ReachesQuorumOf(shard) && !silent.Contains(shard)),
+                shard =>
+                    !keyspace.RoleOf(shard).IsCatchingUp && node.ReachesQuorumOf(shard) && !silent.Contains(shard)),
         ];
-        IEnumerable<ShardId> dumped = keyspace.CanSpare(one => !ready.Contains(one)) ? ready : keyspace.RedundantShards;
+        IEnumerable<ShardId> dumped =
+            keyspace.ToleratesLossOf(one => !ready.Contains(one)) ? ready : keyspace.RedundantShards;
 
         // A site whose members were all removed has nothing more to offer.
-        if (ready.Length > 0) { dumped = dumped.Where(shard => ready.Contains(shard) || !node.IsVacant(shard)); }
+        if (ready.Length > 0) { dumped = dumped.Where(shard => ready.Contains(shard) || !node.HasLostAllHosts(shard)); }
         return [.. dumped.Prepend(keyspace.Shard).Select(static one => new KeyspaceGroup(one, SlotRange.Part(0, 1)))];
     }
 

@@ -50,8 +50,8 @@ internal static class ClusterSetUp
         }
 
         bool IsSettled(PlacementReport report) =>
-            !report.Nodes.Any(static member => member is { IsHeard: true, Load: null })
-            || report.PlacesFor(node.Keyspaces.Next, copies, label).Length >= copies;
+            !report.Nodes.Any(static member => member is { IsReachable: true, Load: null })
+            || report.ChooseNodes(node.Keyspaces.Next, copies, label).Length >= copies;
     }
 
     /// <summary>The same, once the members that are connected have recorded their zones.</summary>

@@ -46,7 +46,7 @@ internal static class ExposureQuestion
 
     private static ReplicaAccess? Read(INodeClient node, ShardId shard, MachineKind? kind)
     {
-        if (kind is null || !node.Shows(shard)) { return null; }
+        if (kind is null || !node.CanServe(shard)) { return null; }
         try
         {
             ValueTask<ReadResult> read = node.ReadAsync(shard, ReadLevel.Local); // A local read does not wait.

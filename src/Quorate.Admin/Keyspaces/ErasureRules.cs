@@ -42,7 +42,7 @@ internal static class ErasureRules
                 + "or choose a code with fewer fragments");
         }
 
-        int capacity = VolumePlaces.Capacity(members, code);
+        int capacity = VolumePlacer.Capacity(members, code);
         return capacity >= code.Fragments ? null : RpcErrors.NoPlacesForErasure(
             $"the erasure code {code} needs {code.Fragments} members with at most {code.Parity} in each zone, but "
             + $"the zones allow only {capacity}; add members in other zones, or choose another code");

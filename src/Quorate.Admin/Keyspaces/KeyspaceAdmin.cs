@@ -131,7 +131,7 @@ internal sealed class KeyspaceAdmin(
         if (!served.IsDefault) { return RpcErrors.OnlyInDefaultKeyspace; }
         if (await records.CatchUp(call).ConfigureAwait(false) is { } behind) { return behind; }
         Keyspace? keyspace = _node.Keyspaces.Find(request.Name);
-        if (keyspace is { DataRole.HasSlots: true } or { WantedShards: > 0 }) { return RpcErrors.NoOrderedChanges; }
+        if (keyspace is { DataRole.HasSlots: true } or { TargetShardCount: > 0 }) { return RpcErrors.NoOrderedChanges; }
         MachineKind? kind = keyspace is null ? Catalog.KeyValue : served.Kinds.Find(keyspace.Machine);
         if (kind is not { HasChanges: true })
         {

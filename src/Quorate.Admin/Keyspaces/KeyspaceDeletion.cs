@@ -75,7 +75,7 @@ internal sealed class KeyspaceDeletion(ServedKeyspace served, ClusterRecords rec
         while (_node.Keyspaces.Find(name) is { } keyspace)
         {
             ShardId[] open = [.. keyspace.Shards.Where(shard => closed.TryAdd(shard, false) || !closed[shard])];
-            using (CancellationTokenSource limit = _node.Time.Limit(MaxWait / 2, stop))
+            using (CancellationTokenSource limit = _node.Time.CreateTimeout(MaxWait / 2, stop))
             {
                 TransactionReply[] replies = await _node
                     .SendAsync([.. open.Select(shard => new ShardCommand(shard, close))], limit.Token)

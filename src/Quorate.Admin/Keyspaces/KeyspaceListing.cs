@@ -33,7 +33,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             response.Header = served.Header(KvQueries.CurrentRevision(view));
             if (RestoreState.Read(view) is { } state)
             {
-                own = own with { Restore = new(state.Id, state.Source) { IsDone = !state.IsFilling } };
+                own = own with { Restore = new(state.Id, state.Source) { IsDone = !state.IsInProgress } };
             }
         }
 
@@ -57,21 +57,22 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             [.. list.All.Concat(list.Restoring).OrderBy(static keyspace => keyspace.Name, StringComparer.Ordinal)
                 .Prepend(own)
                 .Where(keyspace => request.Name.Length == 0 || request.Name == keyspace.Name)];
-        bool needsReport = asked.Any(one => !one.HasOneShard || one.WantedShards > 0 || served.IsWithOthers(one.Shard));
+        bool needsReport =
+            asked.Any(one => !one.HasOneShard || one.TargetShardCount > 0 || served.IsWithOthers(one.Shard));
         PlacementReport? report = needsReport ? await _node.PlacementsAsync().ConfigureAwait(false) : null;
-        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.Held() ?? [];
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.LeadersAndSizes() ?? [];
         foreach (Keyspace keyspace in asked)
         {
             KeyspaceInfo info = Describe(keyspace, held);
-            info.Changes = list.Told.Contains(keyspace.Name);
+            info.Changes = list.CdcKeyspaces.Contains(keyspace.Name);
             info.Limits = list.Limits.TryGetValue(keyspace.Name, out KeyspaceLimits? limits)
                 ? LimitAdmin.MessageOf(limits)
                 : null;
-            info.Copies = _node.CopiesOf(keyspace.PlacedShards.First());
+            info.Copies = _node.ReplicationFactorOf(keyspace.PlacedShards.First());
             info.Label = _node.PlacementMap?.LabelOf(keyspace) ?? "";
-            if (keyspace.WantedShards > 0 && report is not null)
+            if (keyspace.TargetShardCount > 0 && report is not null)
             {
-                info.GrowthObstacle = GrowthRules.Obstacle(report, keyspace, NameOf) ?? "";
+                info.GrowthObstacle = GrowthRules.BlockingReason(report, keyspace, NameOf) ?? "";
             }
 
             if (keyspace.DataRole.HasSlots) { info.Parts.AddRange(PartsOf(keyspace, held)); }
@@ -100,7 +101,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             Write = keyspace.Quorums.Write,
             Read = keyspace.Quorums.Read,
             AutoSplit = AutoSplitRules.MessageOf(keyspace.AutoSplit),
-            WantedShards = keyspace.WantedShards,
+            WantedShards = keyspace.TargetShardCount,
             ConvertedPercent = keyspace.ConvertedPercent,
         };
         if (_node.StatusOf(keyspace.Shard) is { } status)
@@ -113,7 +114,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
             info.Revision = status.Revision;
             info.Members.AddRange(status.Members.Select(static member => member.Node.Value));
         }
-        else { info.Members.AddRange(_node.HoldersOf(keyspace.Shard).Select(static member => member.Value)); }
+        else { info.Members.AddRange(_node.NodesHosting(keyspace.Shard).Select(static member => member.Value)); }
 
         if (served.IsWithOthers(keyspace.Shard)
             && held.TryGetValue(keyspace.Shard, out (NodeId Leader, long Bytes) told))
@@ -145,7 +146,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
         Shard = site.Shard.Value,
         IsSite = true,
         Region = site.Region,
-        IsFilling = site.IsFilling,
+        IsFilling = site.IsCatchingUp,
         IsUnreachable = !_node.ReachesQuorumOf(site.Shard),
     };
 
@@ -161,7 +162,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
     {
         foreach (ShardId shard in keyspace.ShardsWhere(static role => role.HasSlots))
         {
-            GroupSplit? split = keyspace.SplitInto(shard);
+            GroupSplit? split = keyspace.SplitThatCreated(shard);
             bool isBegun = split is { Stage: SplitStage.Begun };
             SlotRange slots = isBegun ? split!.Child.Slots : keyspace.SlotsOf(shard);
             var info = new GroupInfo
@@ -190,7 +191,7 @@ internal sealed class KeyspaceListing(ServedKeyspace served, ClusterRecords reco
         {
             (NodeId leader, info.DbSize) = held.GetValueOrDefault(shard);
             info.Leader = leader.Value;
-            info.Members.AddRange(_node.HoldersOf(shard).Select(static member => member.Value));
+            info.Members.AddRange(_node.NodesHosting(shard).Select(static member => member.Value));
         }
 
         return info;

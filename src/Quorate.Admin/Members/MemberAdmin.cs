@@ -144,7 +144,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
         }
 
         // A transfer to the leader itself pins it.
-        return await _node.HandOverAsync(_shard, to).ConfigureAwait(false)
+        return await _node.TransferLeadershipAsync(_shard, to).ConfigureAwait(false)
             ? RpcResult.Of(new MoveLeaderResponse())
             : RpcErrors.LeaderTransferTimedOut;
     }
@@ -186,7 +186,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
             }
 
             isLast = attempt == MostRemovalAttempts
-                || report.Table.All.All(static shard => shard.Wanted.SequenceEqual(shard.Members));
+                || report.Table.All.All(static shard => shard.Desired.SequenceEqual(shard.Members));
             await Task.Delay(ClusterRecords.BetweenAttempts, _node.Time, CancellationToken.None).ConfigureAwait(false);
         }
     }
@@ -247,7 +247,7 @@ internal sealed class MemberAdmin(ServedKeyspace served, ClusterRecords records,
         }
     }
 
-    private bool IsGivenUp(NodeId member) => _node is IRecoverableNode own && own.HasGivenUp(member);
+    private bool IsGivenUp(NodeId member) => _node is IRecoverableNode own && own.HasDeclaredLost(member);
 
     // The records of members are the cluster's, whichever keyspace is asked.
     private async ValueTask<(IReadView? View, RpcError? Error)> ReadMembers(ReadLevel level, RpcCall call)

@@ -19,9 +19,9 @@ internal static class LabelAdmin
         INodeClient node, LabelNeed need, bool isRestore, CancellationToken stop)
     {
         if (need.Label.Length == 0) { return null; }
-        if (!MemberLabels.IsLabel(need.Label))
+        if (!MemberLabels.IsValidLabel(need.Label))
         {
-            return new(GrpcStatus.InvalidArgument, $"the label is invalid: {MemberLabels.Form}");
+            return new(GrpcStatus.InvalidArgument, $"the label is invalid: {MemberLabels.SyntaxRule}");
         }
 
         if (await AgainstLevelAsync(node, stop).ConfigureAwait(false) is { } early) { return early; }
@@ -62,16 +62,17 @@ internal static class LabelAdmin
             return (create, RpcErrors.ClusterRecordsMove);
         }
 
-        report = report.Having(label);
+        report = report.WithLabel(label);
         report = report with
         {
-            Nodes = [.. report.Nodes.Select(one => one with { Silence = node.IsConnectedTo(one.Node) ? 0 : 1 })],
+            Nodes = [.. report.Nodes.Select(
+                one => one with { UnreachableMilliseconds = node.IsConnectedTo(one.Node) ? 0 : 1 })],
         };
-        ImmutableArray<SitePlace> sites = SitePlaces.Choose(report, regions, replicas, [], isRestore, label);
+        ImmutableArray<SitePlacement> sites = SitePlacer.Choose(report, regions, replicas, [], isRestore, label);
         create = create with
         {
             Label = label,
-            Places = report.PlacesFor(node.Keyspaces.Next, copies, label),
+            Places = report.ChooseNodes(node.Keyspaces.Next, copies, label),
             Sites = [.. create.Sites.Zip(sites, static (site, chosen) => site with { Members = chosen.Members })],
         };
         return create.Places.Length == copies && sites.All(site => site.Members.Length == replicas)

@@ -32,7 +32,7 @@ internal static class LabelRules
     /// </summary>
     public static string? AgainstLeaving(PlacementReport report, NodeId node, bool isReachable)
     {
-        if (!isReachable || report.Nodes.FirstOrDefault(one => one.Node == node) is not { IsHeard: true } leaving)
+        if (!isReachable || report.Nodes.FirstOrDefault(one => one.Node == node) is not { IsReachable: true } leaving)
         {
             return null;
         }
@@ -41,15 +41,15 @@ internal static class LabelRules
         HashSet<NodeId> draining =
             [.. report.Nodes.Where(static one => one.Mode == MemberMode.Leaving).Select(static one => one.Node)];
         IEnumerable<Keyspace> affected = report.Table.All
-            .Where(shard => shard.Label.Length > 0 && leaving.Has(shard.Label))
-            .Where(shard => shard.On(node) is not null
-                || (!draining.Contains(node) && draining.Any(other => shard.On(other) is not null)))
+            .Where(shard => shard.Label.Length > 0 && leaving.HasLabel(shard.Label))
+            .Where(shard => shard.DesiredOn(node) is not null
+                || (!draining.Contains(node) && draining.Any(other => shard.DesiredOn(other) is not null)))
             .Select(shard => report.Keyspaces.Find(shard.Shard) ?? Catalog.DefaultKeyspace)
             .DistinctBy(static keyspace => keyspace.Name);
         foreach (Keyspace keyspace in affected)
         {
             ShardPlacements placed = report.Table.Find(keyspace.PlacedShards.First())!;
-            LabelNeed need = LabelNeed.Of(keyspace, placed.Label, placed.Copies);
+            LabelNeed need = LabelNeed.Of(keyspace, placed.Label, placed.ReplicationFactor);
 
             // Regions in which this member has no part do not depend on it.
             need = need with { Regions = [.. need.Regions.Where(one => report.Table.RegionAdmits(one, node))] };
@@ -67,7 +67,7 @@ internal static class LabelRules
 
     private static NodeFacts[] Candidates(PlacementReport report, string label) =>
     [
-        .. report.Having(label).Nodes
+        .. report.WithLabel(label).Nodes
             .Where(static member => member is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving }),
     ];
 
@@ -82,7 +82,7 @@ internal static class LabelRules
         int sites = need.Regions.Count(static region => region.Length == 0);
         int needed = Math.Max(Math.Max(need.Replicas, sites), need.Erasure.Fragments);
         if (members.Length < needed) { return Describe(needed, "", members.Length); }
-        return VolumePlaces.Capacity(members, need.Erasure) >= need.Erasure.Fragments ? null
+        return VolumePlacer.Capacity(members, need.Erasure) >= need.Erasure.Fragments ? null
             : $"the erasure code {need.Erasure} of keyspace {need.Name} needs {need.Erasure.Fragments} members with "
                 + $"the label {need.Label}, with at most {need.Erasure.Parity} in each zone";
 

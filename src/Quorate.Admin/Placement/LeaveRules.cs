@@ -23,47 +23,50 @@ internal static class LeaveRules
         if (others.Length == 0) { return "no other member can take over this member's replicas; add a member first"; }
         int staying = report.Nodes.Count(
             member => member.Node != node && member is { IsVoter: true, Mode: not MemberMode.Leaving });
-        ShardPlacements[] shards = [.. report.Table.All.Where(shard => shard.On(node) is not null).Select(AfterDrain)];
+        ShardPlacements[] shards =
+            [.. report.Table.All.Where(shard => shard.DesiredOn(node) is not null).Select(AfterDrain)];
 
         // The replicas of a member that is being drained already may need this one as their place.
         IEnumerable<ShardPlacements> waiting = report.Table.All
-            .Where(shard => shard.On(node) is null && shard.Wanted.Any(IsToBeDrained))
-            .Select(AfterDrain).Where(static shard => shard.Copies > 0);
+            .Where(shard => shard.DesiredOn(node) is null && shard.Desired.Any(IsToBeDrained))
+            .Select(AfterDrain).Where(static shard => shard.ReplicationFactor > 0);
         foreach (ShardPlacements shard in shards.Concat(waiting))
         {
-            if (keyspaces?.SiteOf(shard.Shard) is { } site && shard.Copies > 0
+            if (keyspaces?.SiteOf(shard.Shard) is { } site && shard.ReplicationFactor > 0
                 && ForSite(report, keyspaces, site, node, others) is { } objection)
             {
                 return objection;
             }
 
-            if (shard.Copies > others.Length && keyspaces?.RoleOf(shard.Shard).Erasure is { IsNone: false } code)
+            if (shard.ReplicationFactor > others.Length
+                && keyspaces?.RoleOf(shard.Shard).Erasure is { IsNone: false } code)
             {
-                return $"{nameOf(shard.Shard)} needs {shard.Copies} members for its erasure code {code}, but only "
+                return $"{nameOf(shard.Shard)} needs {shard.ReplicationFactor} members for its erasure code {code}, but only "
                     + $"{others.Length} would remain; add a member first";
             }
 
-            if (shard.Copies > others.Length)
+            if (shard.ReplicationFactor > others.Length)
             {
                 // A factor is odd. A keyspace without one keeps a replica on each of two members.
                 bool needsFactor = shard.Label.Length > 0 || keyspaces?.SiteOf(shard.Shard) is not null;
                 int largest = others.Length - 1 + (others.Length % 2);
                 string factor = others.Length == 2 && !needsFactor ? "all" : $"{largest}";
-                return $"{nameOf(shard.Shard)} needs {shard.Copies} replicas, but only {others.Length} members would "
+                return $"{nameOf(shard.Shard)} needs {shard.ReplicationFactor} replicas, but only {others.Length} members would "
                     + "remain; add a member first, or lower the replication factor: quorate keyspace update "
                     + $"{nameOf(shard.Shard)} --replicas {factor}";
             }
 
-            if (shard.Copies == 0 && 2 * others.Count(static member => member.IsHeard) <= others.Length)
+            if (shard.ReplicationFactor == 0 && 2 * others.Count(static member => member.IsReachable) <= others.Length)
             {
-                return $"{nameOf(shard.Shard)} would lose its quorum: {others.Count(static member => !member.IsHeard)} "
+                return $"{nameOf(shard.Shard)} would lose its quorum: {others.Count(static member => !member.IsReachable)} "
                     + "of the other members are unreachable; start them first";
             }
         }
 
         if (isForced) { return null; }
-        Dictionary<ShardId, (NodeId Leader, long Bytes)> told = report.Held();
-        long held = shards.Where(static one => one.Copies > 0).Sum(one => told.GetValueOrDefault(one.Shard).Bytes);
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> told = report.LeadersAndSizes();
+        long held =
+            shards.Where(static one => one.ReplicationFactor > 0).Sum(one => told.GetValueOrDefault(one.Shard).Bytes);
         long room = others.Sum(static member => member.Load is { TotalBytes: > 0 } load ? Math.Max(0, load.FreeBytes - (load.TotalBytes / 4)) : long.MaxValue / 1024);
         if (held > room)
         {
@@ -71,24 +74,25 @@ internal static class LeaveRules
                 + "add a member or disk space first, or use --force";
         }
 
-        bool isSpread = report.Table.All.Any(static shard => shard.Copies >= FewestZones);
+        bool isSpread = report.Table.All.Any(static shard => shard.ReplicationFactor >= FewestZones);
 
         // The zone of an unreachable member protects nothing, and the drain restores the lost replicas.
         // A member that has just joined has not reported its zone yet, which is no zone of its own.
-        return isSpread && leaving is { IsHeard: true, Traits.Zone.Length: > 0 }
+        return isSpread && leaving is { IsReachable: true, Traits.Zone.Length: > 0 }
             && ZonesOf([.. others, leaving]) >= FewestZones && ZonesOf(others) < FewestZones
             ? $"only {ZonesOf(others)} zones would remain, so the loss of one zone could make keyspaces unavailable; "
                 + $"add a member in zone {leaving.Traits.Zone} first, or use --force"
             : null;
 
-        bool IsToBeDrained(Placement replica) => replica.Part != ReplicaPart.None
+        bool IsToBeDrained(Placement replica) => replica.Role != ReplicaRole.None
             && report.Nodes.Any(member => member.Node == replica.Node && member.Mode == MemberMode.Leaving);
 
         // A volume that shrinks with the cluster needs no new place, like a shard that is on all members.
         ShardPlacements AfterDrain(ShardPlacements shard) =>
-            keyspaces?.Find(shard.Shard) is { } keyspace && keyspace.RoleOf(shard.Shard).Replicas == ReplicaRule.Elastic
+            keyspaces?.Find(shard.Shard) is { } keyspace
+                && keyspace.RoleOf(shard.Shard).Replicas == ReplicaCountRule.Elastic
             && report.Table.VolumeReplicas(keyspace, staying) < report.Table.VolumeReplicas(keyspace, staying + 1)
-                ? shard with { Copies = 0 }
+                ? shard with { ReplicationFactor = 0 }
                 : shard;
     }
 
@@ -97,8 +101,8 @@ internal static class LeaveRules
     {
         Keyspace keyspace = keyspaces.Find(site.Shard)!;
         string arguments = $"{keyspace.Name} {site.Shard.Value} --yes";
-        int places = others.Count(member => report.Table.SiteFits(keyspaces, site.Shard, member.Node));
-        if (places < report.Table.Find(site.Shard)!.Copies
+        int places = others.Count(member => report.Table.SiteRulesAllow(keyspaces, site.Shard, member.Node));
+        if (places < report.Table.Find(site.Shard)!.ReplicationFactor
             || (!keyspace.HasRegions && others.Length < keyspace.Sites.Length))
         {
             return $"no other member can take over site {site.Shard.Value} of {keyspace.Name}; add a member"
@@ -107,8 +111,9 @@ internal static class LeaveRules
         }
 
         SiteCensus census = report.CensusOf(keyspace);
-        NodeId[] holders = [.. census.HoldersOf(site)];
-        return holders.Contains(node) && census.IsSilent(site) && !(holders is [_] && census.CanSpare(site, node))
+        NodeId[] holders = [.. census.MembersOf(site)];
+        return holders.Contains(node) && census.IsUnreachable(site)
+            && !(holders is [_] && census.CanDeclareLost(site, node))
             ? $"site {site.Shard.Value} of {keyspace.Name} is down, and may have writes which no other site has; "
                 + $"start its members first, or give those writes up: quorate site replace {arguments}"
             : null;

@@ -19,7 +19,7 @@ internal static class ModeRules
 
     /// <summary>True if a shrink is draining the member.</summary>
     public static bool IsShrinking(NodeFacts member, PlacementReport report) =>
-        member.Mode == MemberMode.Leaving && member.Traits.Until - report.Clock > Day;
+        member.Mode == MemberMode.Leaving && member.Traits.MaintenanceEnd - report.Clock > Day;
 
     /// <summary>True if a planned switch is about to change the member's role.</summary>
     public static bool IsSwitching(NodeFacts member) =>
@@ -75,7 +75,7 @@ internal static class ModeRules
         [
             node,
             .. facts.Placement.Nodes
-                .Where(one => one.Mode == MemberMode.Maintenance || !one.IsHeard
+                .Where(one => one.Mode == MemberMode.Maintenance || !one.IsReachable
                     || (facts.Reports is not null && DiskSafety.HasProblem(facts, one.Node)))
                 .Select(static one => one.Node),
         ];
@@ -83,7 +83,7 @@ internal static class ModeRules
         // Other sites serve in place of a site.
         PlacedGroup[] lost =
         [
-            .. facts.Placement.Groups().Where(group => !group.IsCovered && group.Voters.Contains(node)
+            .. facts.Placement.Groups().Where(group => !group.IsKeyspaceAvailable && group.Voters.Contains(node)
                 && 2 * group.Voters.Count(away.Contains) >= group.Voters.Length),
         ];
         if (lost is []) { return null; }

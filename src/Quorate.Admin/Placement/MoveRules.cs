@@ -21,7 +21,7 @@ internal static class MoveRules
             return $"shard {shard.Value} does not exist; quorate shard list shows all shards";
         }
 
-        if (placed.Copies == 0)
+        if (placed.ReplicationFactor == 0)
         {
             return keyspace?.PlacedShards.Contains(shard) == false
                 ? $"shard {shard.Value} is the first shard of {keyspace.Name}, which every member needs; only the "
@@ -30,31 +30,31 @@ internal static class MoveRules
                     + $"{keyspace?.Name ?? KeyspaceRules.DefaultName} --replicas 3";
         }
 
-        if (keyspace?.Splitting is { } split && (split.Parent == shard || split.Child.Shard == shard))
+        if (keyspace?.ActiveSplit is { } split && (split.Parent == shard || split.Child.Shard == shard))
         {
             return $"shard {split.Parent.Value} is being split; try again when all its replicas have completed the "
                 + "split";
         }
 
-        if (!group.HasMajority)
+        if (!group.HasQuorum)
         {
             return $"shard {shard.Value} has no quorum, so its replicas cannot be moved; start its unreachable members "
                 + "first";
         }
 
-        if (!placed.Wanted.SequenceEqual(placed.Members) || group.Voters.Length > placed.Copies)
+        if (!placed.Desired.SequenceEqual(placed.Members) || group.Voters.Length > placed.ReplicationFactor)
         {
             return $"the replicas of shard {shard.Value} are changing; try again when quorate cluster status no longer "
                 + "shows the change";
         }
 
         string holders = string.Join(", ", group.Voters.Select(Name).Order(StringComparer.Ordinal));
-        if (placed.On(from) is null)
+        if (placed.DesiredOn(from) is null)
         {
             return $"{Name(from)} holds no replica of shard {shard.Value}; move a replica from one of {holders}";
         }
 
-        if (placed.On(to) is not null)
+        if (placed.DesiredOn(to) is not null)
         {
             return $"{Name(to)} already holds a replica of shard {shard.Value}; choose a member other than {holders}";
         }
@@ -66,7 +66,7 @@ internal static class MoveRules
                 + $"{Name(to)} lacks; choose a member with that label";
         }
 
-        if (!report.Table.SiteFits(report.Keyspaces, shard, to))
+        if (!report.Table.SiteRulesAllow(report.Keyspaces, shard, to))
         {
             return report.Keyspaces.RoleOf(shard).Region is { Length: > 0 } region
                 ? $"shard {shard.Value} is the site of region {region}; choose a member in that region"
@@ -86,8 +86,8 @@ internal static class MoveRules
         null => $"{name} is not a member; quorate member list shows all members",
         { IsVoter: false } => $"{name} is a learner; promote it first: quorate member promote {name}",
         { Mode: not MemberMode.Full } member => ModeRules.AgainstReceiving(member, name),
-        { IsHeard: false } or { Load: null } => $"{name} is unreachable; choose another member, or start it first",
-        { Load: { TotalBytes: > 0 } load } when ((Int128)load.TotalBytes - load.FreeBytes + report.Held().GetValueOrDefault(shard).Bytes) * 100 / load.TotalBytes > report.Limits.FullPercent =>
+        { IsReachable: false } or { Load: null } => $"{name} is unreachable; choose another member, or start it first",
+        { Load: { TotalBytes: > 0 } load } when ((Int128)load.TotalBytes - load.FreeBytes + report.LeadersAndSizes().GetValueOrDefault(shard).Bytes) * 100 / load.TotalBytes > report.Limits.FullPercent =>
             $"the disk of {name} would be more than {report.Limits.FullPercent}% full, so replicas would be moved away "
             + "from it; choose another member, or add disk space",
         _ => null,

@@ -16,7 +16,7 @@ internal sealed class PendingPlaces(TimeProvider time)
     private readonly Lock _gate = new();
     private readonly List<(string Name, ImmutableArray<NodeId> Places, long At)> _chosen = [];
 
-    /// <summary>Works like <see cref="PlacementReport.PlacesFor"/>, for the next shard of the report.</summary>
+    /// <summary>Works like <see cref="PlacementReport.ChooseNodes"/>, for the next shard of the report.</summary>
     public ImmutableArray<NodeId> Choose(PlacementReport report, string name, int copies)
     {
         lock (_gate)
@@ -27,14 +27,14 @@ internal sealed class PendingPlaces(TimeProvider time)
             foreach ((_, ImmutableArray<NodeId> earlier, _) in _chosen)
             {
                 ImmutableArray<Placement> wanted =
-                    [.. earlier.Select(static (node, i) => new Placement(new((ulong)i + 1), node, ReplicaPart.Voter))];
+                    [.. earlier.Select(static (node, i) => new Placement(new((ulong)i + 1), node, ReplicaRole.Voter))];
                 table = table.With(new(new(next++), wanted, LogIndex.Zero, wanted, LogIndex.Zero)
                 {
-                    Copies = wanted.Length,
+                    ReplicationFactor = wanted.Length,
                 });
             }
 
-            ImmutableArray<NodeId> places = (report with { Table = table }).PlacesFor(new(next), copies);
+            ImmutableArray<NodeId> places = (report with { Table = table }).ChooseNodes(new(next), copies);
             if (places.Length == copies) { _chosen.Add((name, places, time.GetTimestamp())); }
             return places;
         }

@@ -60,7 +60,7 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
             error = await AgainstCopies(request.Name, request.Copies, call.Stop).ConfigureAwait(false);
         }
 
-        int replicas = request.Copies != 0 ? request.Copies : _node.CopiesOf(keyspace.PlacedShards.First());
+        int replicas = request.Copies != 0 ? request.Copies : _node.ReplicationFactorOf(keyspace.PlacedShards.First());
         error ??= await LabelAdmin.ObjectionAsync(
             _node, LabelNeed.Of(keyspace, request.Label, replicas), isRestore: false, call.Stop).ConfigureAwait(false);
         return error is not null ? error : await records.Propose(
@@ -82,7 +82,7 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
             PlacementAnswer.Fill(
                 response, facts.Placement, node => facts.Names.GetValueOrDefault(node, ""), facts.KeyspaceOf,
                 MostNotable);
-            response.HoldReason = _node.HoldReason ?? "";
+            response.HoldReason = _node.StandbyWaitReason ?? "";
         }
 
         if (request.CheckDrain != 0)
@@ -184,14 +184,16 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
 
         Term term = served.BeginProposal();
         RequestOutcome outcome =
-            await _node.MoveAsync(new(shard, report.Table.Find(shard)!.WantedAt, to, from)).ConfigureAwait(false);
+            await _node.MoveReplicaAsync(new(shard, report.Table.Find(shard)!.DesiredAt, to, from)).ConfigureAwait(
+                false);
         if (served.FailureOf(outcome, term) is { } error) { return error; }
         if (await _node.PlacementsAsync().ConfigureAwait(false) is not { } after)
         {
             return RpcErrors.Of(RequestOutcome.Unknown);
         }
 
-        return after.Table.Find(shard) is { } placed && placed.On(to) is not null && placed.On(from) is null
+        return after.Table.Find(shard) is { } placed && placed.DesiredOn(to) is not null
+            && placed.DesiredOn(from) is null
             ? RpcResult.Of(new ShardMoveResponse { Header = served.ClusterHeader() })
             : RpcErrors.CannotMove(
                 "the shard's placement or the cluster's members changed during the request, and nothing was moved; "
@@ -217,7 +219,7 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         string? objection = SwitchRules.Objection(facts, to, request.Force);
         if (objection is not null) { return new RpcError(GrpcStatus.FailedPrecondition, objection); }
         Term term = served.BeginProposal();
-        return served.FailureOf(await _node.SwitchAsync(to).ConfigureAwait(false), term) is { } error
+        return served.FailureOf(await _node.BeginSwitchoverAsync(to).ConfigureAwait(false), term) is { } error
             ? error
             : RpcResult.Of(new SwitchResponse { Header = served.ClusterHeader() });
     }
@@ -255,7 +257,7 @@ internal sealed class PlacementAdmin(ServedKeyspace served, ClusterRecords recor
         }
 
         ImmutableArray<NodeId> places =
-            name is null ? report.PlacesFor(_node.Keyspaces.Next, copies) : _pending.Choose(report, name, copies);
+            name is null ? report.ChooseNodes(_node.Keyspaces.Next, copies) : _pending.Choose(report, name, copies);
         return places.Length < copies ? ([], RpcErrors.TooManyCopies(copies, places.Length)) : (places, null);
     }
 

@@ -52,15 +52,17 @@ internal static class PlacementAnswer
         response.Members.AddRange(report.Nodes.Select(member => About(member, report, memberName)));
         PlacedGroup[] groups = [.. report.Groups()];
         response.Groups = groups.Length;
-        response.UnderReplicated = groups.Count(static group => group.IsShort);
+        response.UnderReplicated = groups.Count(static group => group.IsUnderReplicated);
         response.WithoutMajority = groups.Count(static group => group.IsUnavailable);
-        response.Crowded.AddRange(report.Crowded().Take(mostNotable).Select(static keyspace => keyspace.Name));
-        response.Moving = groups.Count(static group => group.IsMoving && group.HasMajority);
+        response.Crowded.AddRange(
+            report.KeyspacesWithMisplacedSites().Take(mostNotable).Select(static keyspace => keyspace.Name));
+        response.Moving = groups.Count(static group => group.IsMoving && group.HasQuorum);
         response.WithoutLabel = groups.Sum(static group => group.WithoutLabel.Length);
         response.Notable.AddRange(groups
-            .Where(static group => group.IsShort || !group.HasMajority || group.IsMoving || !group.WithoutLabel.IsEmpty)
-            .OrderByDescending(static group => group.IsUnavailable).ThenBy(static group => group.HasMajority)
-            .ThenByDescending(static group => group.IsShort).ThenBy(static group => group.Shard.Shard)
+            .Where(static group =>
+                group.IsUnderReplicated || !group.HasQuorum || group.IsMoving || !group.WithoutLabel.IsEmpty)
+            .OrderByDescending(static group => group.IsUnavailable).ThenBy(static group => group.HasQuorum)
+            .ThenByDescending(static group => group.IsUnderReplicated).ThenBy(static group => group.Shard.Shard)
             .Take(mostNotable).Select(group => About(group, report, keyspaceName)));
         response.Next.AddRange(report.Plan.Steps.Concat(report.StandbySteps).Select(step => new PlannedStep
         {
@@ -76,7 +78,7 @@ internal static class PlacementAnswer
 
         // The first of several groups is on all members, whatever is wanted of the others.
         response.OnTooMany.AddRange(groups.GroupBy(group => keyspaceName(group.Shard.Shard), StringComparer.Ordinal)
-            .Where(static keyspace => keyspace.All(static group => group.Shard.Copies == 0)).Take(mostNotable).Select(static keyspace => keyspace.Key));
+            .Where(static keyspace => keyspace.All(static group => group.Shard.ReplicationFactor == 0)).Take(mostNotable).Select(static keyspace => keyspace.Key));
     }
 
     private static MemberPlacement About(NodeFacts member, PlacementReport report, Func<NodeId, string> memberName) => new()
@@ -89,12 +91,13 @@ internal static class PlacementAnswer
         Mode = WordOf(member.Mode),
         IsDrainedByOperator = member.Mode == MemberMode.Leaving && !ModeRules.IsShrinking(member, report),
         IsSwitching = ModeRules.IsSwitching(member),
-        ModeMilliseconds = member.Mode == MemberMode.Maintenance ? Math.Max(0, member.Traits.Until - report.Clock) : 0,
-        SilenceMilliseconds = member.Silence,
+        ModeMilliseconds =
+            member.Mode == MemberMode.Maintenance ? Math.Max(0, member.Traits.MaintenanceEnd - report.Clock) : 0,
+        SilenceMilliseconds = member.UnreachableMilliseconds,
         IsLost = member.IsLost,
         IsLearner = !member.IsVoter,
         IsStandby = member.Traits.IsStandby,
-        Copies = member.Traits.IsStandby ? member.Load?.Shards.Length ?? 0 : report.CopiesOn(member.Node),
+        Copies = member.Traits.IsStandby ? member.Load?.Shards.Length ?? 0 : report.ReplicaCountOn(member.Node),
         Leads = member.Load?.Shards.Count(static held => held.IsLeader) ?? 0,
         Bytes = member.Load?.Shards.Sum(static held => held.Bytes) ?? 0,
         DiskTotal = member.Load?.TotalBytes ?? 0,
@@ -104,15 +107,16 @@ internal static class PlacementAnswer
     private static GroupPlacement About(PlacedGroup group, PlacementReport report, Func<ShardId, string> keyspaceName)
     {
         ShardPlacements shard = group.Shard;
-        var about = new GroupPlacement { Keyspace = keyspaceName(shard.Shard), Shard = shard.Shard.Value, Copies = shard.Copies, HasMajority = group.HasMajority, IsShort = group.IsShort };
+        var about = new GroupPlacement { Keyspace = keyspaceName(shard.Shard), Shard = shard.Shard.Value, Copies = shard.ReplicationFactor, HasMajority = group.HasQuorum, IsShort = group.IsUnderReplicated };
         ShardRole role = report.Keyspaces.RoleOf(shard.Shard);
-        (about.IsSite, about.IsCovered, about.IsFilling) = (role.IsRedundant, group.IsCovered, role.IsFilling);
+        (about.IsSite, about.IsCovered, about.IsFilling) =
+            (role.IsRedundant, group.IsKeyspaceAvailable, role.IsCatchingUp);
         about.Label = shard.Label;
         about.WithoutLabel.AddRange(group.WithoutLabel.Select(static node => node.Value));
         about.Members.AddRange(group.Voters.Select(static node => node.Value));
-        about.Coming.AddRange(group.Coming.Select(static node => node.Value));
-        about.Going.AddRange(group.Going.Select(static node => node.Value));
-        about.Sent.AddRange(report.SentOf(shard.Shard).Select(static copy => new CopyProgress { To = copy.To.Value, Bytes = copy.Bytes, Total = copy.Total, Milliseconds = copy.Milliseconds }));
+        about.Coming.AddRange(group.Joining.Select(static node => node.Value));
+        about.Going.AddRange(group.Leaving.Select(static node => node.Value));
+        about.Sent.AddRange(report.SnapshotsOf(shard.Shard).Select(static copy => new CopyProgress { To = copy.To.Value, Bytes = copy.Bytes, Total = copy.Total, Milliseconds = copy.Milliseconds }));
         return about;
     }
 }

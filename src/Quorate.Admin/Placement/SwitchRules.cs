@@ -43,12 +43,12 @@ internal static class SwitchRules
         foreach (ShardPlacements shard in report.Table.All)
         {
             // The other volumes follow the size of the cluster.
-            if (report.Keyspaces.RoleOf(shard.Shard).Replicas == ReplicaRule.Elastic) { continue; }
+            if (report.Keyspaces.RoleOf(shard.Shard).Replicas == ReplicaCountRule.Elastic) { continue; }
             int fitting = standbys.Count(member => report.Table.TraitsOf(member).Labels.Satisfies(shard.Label));
-            if (shard.Copies <= fitting) { continue; }
+            if (shard.ReplicationFactor <= fitting) { continue; }
             string name = report.Keyspaces.Find(shard.Shard)?.Name ?? "default";
             string which = shard.Label.Length == 0 ? "" : $" with the label {shard.Label}";
-            return $"keyspace {name} needs {shard.Copies} members{which}, but the standby region has {fitting}; "
+            return $"keyspace {name} needs {shard.ReplicationFactor} members{which}, but the standby region has {fitting}; "
                 + $"add standby members{which}";
         }
 

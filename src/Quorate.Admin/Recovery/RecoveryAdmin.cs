@@ -29,7 +29,7 @@ internal sealed class RecoveryAdmin(ServedKeyspace served, IPeerDirectory? peers
         from volume in keyspace.Volumes
         where !volume.Erasure.IsNone && !plan.Shards.Any(shard => shard.Shard == volume.Shard)
         let places = placesOf(volume.Shard)
-        let left = places.Except(plan.GivenUp).ToArray()
+        let left = places.Except(plan.DeclaredLost).ToArray()
         where left.Length > 0 && left.Length < Math.Min(places.Length, volume.Erasure.Data)
         select new ShardRecovery(volume.Shard, keyspace.Name)
         {
@@ -53,13 +53,14 @@ internal sealed class RecoveryAdmin(ServedKeyspace served, IPeerDirectory? peers
         peers?.Introduce(request.Members.Select(
             static one => new MemberRecord(one.Id, one.Name, [.. one.PeerUrls], [.. one.ClientUrls])));
         RecoveryMembers members = await RecoveryMembers.ReadAsync(node, peers, call.Stop).ConfigureAwait(false);
-        IEnumerable<NodeId> connected = (node.Calls?.Peers ?? []).Where(node.IsConnectedTo).Prepend(node.Node);
+        IEnumerable<NodeId> connected =
+            (node.CallConnections?.Peers ?? []).Where(node.IsConnectedTo).Prepend(node.Node);
         return RpcResult.Of(new RecoveryIntroduceResponse
         {
             Header = served.ClusterHeader(),
             Members = { members.All },
             Connected = { connected.Select(static member => member.Value) },
-            GivenUp = { node.GivenUpMembers.Select(static member => member.Value) },
+            GivenUp = { node.LostMembers.Select(static member => member.Value) },
             MapIndex = node.ClusterShard == ShardId.Cluster ? node.StatusOf(ShardId.Cluster)?.Applied.Value ?? 0 : 0,
         });
     }
@@ -70,9 +71,9 @@ internal sealed class RecoveryAdmin(ServedKeyspace served, IPeerDirectory? peers
         if (_driver is null) { return NotSupported; }
         RecoveryMembers members = await RecoveryMembers.ReadAsync(served.Node, peers, call.Stop).ConfigureAwait(false);
         RecoveryPlan plan = await _driver.PlanAsync(call.Stop).ConfigureAwait(false);
-        if (plan.Objection is { } objection) { return Refusal(members, objection); }
+        if (plan.RefusalReason is { } objection) { return Refusal(members, objection); }
         ShardRecovery[] volumes = [.. ShortOfFragments(served.Node.Keyspaces, PlacesOf, plan)];
-        bool isBegun = !plan.GivenUp.IsEmpty && _driver.IsBegun(plan);
+        bool isBegun = !plan.DeclaredLost.IsEmpty && _driver.IsBegun(plan);
         bool counts = plan.IsTakeover || (request.CountChunks && served.Node.Level >= FeatureLevel.StandbyMembers)
             || (!plan.IsDone && served.Node.Level >= FeatureLevel.VolumeRecovery);
         List<RecoveryChunks> chunks = counts ? await CountChunksAsync(plan, call).ConfigureAwait(false) : [];
@@ -85,14 +86,14 @@ internal sealed class RecoveryAdmin(ServedKeyspace served, IPeerDirectory? peers
         {
             Header = served.ClusterHeader(),
             Survivors = { plan.Survivors.Select(members.Describe) },
-            GivenUp = { plan.GivenUp.Select(members.Describe) },
+            GivenUp = { plan.DeclaredLost.Select(members.Describe) },
             Shards = { plan.Shards.Concat(volumes).Select(Describe) },
             LostSites = { plan.LostSites.Select(site => DescribeSite(site, plan)) },
             HealthyShards = plan.HealthyShards - volumes.Length,
             IsDone = plan.IsDone,
             IsTakeover = plan.IsTakeover,
             KeepsTransactions = plan.KeepsTransactions,
-            Gap = members.WithNames(plan.Gap ?? ""),
+            Gap = members.WithNames(plan.TakeoverRisk ?? ""),
             Chunks = { chunks },
             IsBegun = isBegun,
         });
@@ -143,14 +144,14 @@ internal sealed class RecoveryAdmin(ServedKeyspace served, IPeerDirectory? peers
     }
 
     private NodeId[] PlacesOf(ShardId volume) =>
-        [.. (served.Node.Volumes.PlacementsOf(volume)?.Wanted ?? []).Select(static place => place.Node).Distinct()];
+        [.. (served.Node.Volumes.PlacementsOf(volume)?.Desired ?? []).Select(static place => place.Node).Distinct()];
 
     // A write survives if one of the W sites that have acknowledged it keeps all its data.
     private RecoveryShard DescribeSite(ShardRecovery site, RecoveryPlan plan)
     {
         ShardId[] harmed =
             [.. plan.Shards.Where(static one => one.MayLoseWrites).Concat(plan.LostSites).Select(one => one.Shard)];
-        bool isSpare = served.Node.Keyspaces.Find(site.Shard)?.CanSpare(shard => harmed.Contains(shard)) == true;
+        bool isSpare = served.Node.Keyspaces.Find(site.Shard)?.ToleratesLossOf(shard => harmed.Contains(shard)) == true;
         return Describe(site with { MayLoseWrites = !isSpare });
     }
 

@@ -33,22 +33,22 @@ internal sealed class RecoveryDriver(INodeClient node, IRecoverableNode own, IPe
         node is IRecoverableNode own ? new(node, own, peers) : null;
 
     /// <summary>True if an earlier recovery has already given up all members that a plan gives up.</summary>
-    public bool IsBegun(RecoveryPlan plan) => plan.GivenUp.All(own.HasGivenUp);
+    public bool IsBegun(RecoveryPlan plan) => plan.DeclaredLost.All(own.HasDeclaredLost);
 
     /// <summary>Makes a plan from the surveys of all members that answer. It changes nothing.</summary>
     public async Task<RecoveryPlan> PlanAsync(CancellationToken stop)
     {
-        RecoverySurvey[] surveys = await SurveyAllAsync(stop).ConfigureAwait(false);
+        RecoveryReport[] surveys = await SurveyAllAsync(stop).ConfigureAwait(false);
         var plan = RecoveryPlan.Make(surveys);
-        if (plan is not { IsDone: false, Objection: null }) { return plan; }
+        if (plan is not { IsDone: false, RefusalReason: null }) { return plan; }
 
         // Shards without a replica stay in the plan after a recovery has finished.
-        if (IsBegun(plan)) { return plan with { IsDone = RecoveryPlan.Make(surveys, new(plan.GivenUp)).IsDone }; }
+        if (IsBegun(plan)) { return plan with { IsDone = RecoveryPlan.Make(surveys, new(plan.DeclaredLost)).IsDone }; }
         MemberRecord[] unknown = peers is null ? [] : await peers.FindUnknownAsync().ConfigureAwait(false);
         return unknown is [var first, ..]
             ? plan with
             {
-                Objection = $"the member {first.Name} is running and may have newer data, but it joined while "
+                RefusalReason = $"the member {first.Name} is running and may have newer data, but it joined while "
                     + $"{node.Node} was down; add {first.ClientUrls.FirstOrDefault("its client URL")} to the "
                     + "--endpoints of 'quorate recover', or stop that member for good",
             }
@@ -62,17 +62,17 @@ internal sealed class RecoveryDriver(INodeClient node, IRecoverableNode own, IPe
     public async Task<RecoveryProgress> StepAsync(
         IEnumerable<NodeId> survivors, RecoveryRequest request, CancellationToken stop)
     {
-        RecoverySurvey[] surveys = await SurveyAllAsync(stop).ConfigureAwait(false);
+        RecoveryReport[] surveys = await SurveyAllAsync(stop).ConfigureAwait(false);
         if (survivors.Except(surveys.Select(static survey => survey.Member)).ToArray() is [var silent, ..])
         {
             return new(null, $"{silent} answers");
         }
 
         var plan = RecoveryPlan.Make(surveys, request);
-        if (plan.Objection is not null || plan.IsDone) { return new(plan.Objection, null); }
+        if (plan.RefusalReason is not null || plan.IsDone) { return new(plan.RefusalReason, null); }
         string?[] refusals =
             await Task.WhenAll(plan.Orders.Select(order => SendAsync(order, stop))).ConfigureAwait(false);
-        return new(null, refusals.OfType<string>().FirstOrDefault() ?? plan.Waiting ?? "the next step is possible");
+        return new(null, refusals.OfType<string>().FirstOrDefault() ?? plan.WaitingFor ?? "the next step is possible");
     }
 
     /// <summary>Answers the question of another member's driver.</summary>
@@ -80,7 +80,7 @@ internal sealed class RecoveryDriver(INodeClient node, IRecoverableNode own, IPe
     {
         if (question.Span is [SurveyQuestion])
         {
-            return new(RequestOutcome.Done, (await own.SurveyAsync().ConfigureAwait(false)).Encode());
+            return new(RequestOutcome.Done, (await own.GetRecoveryReportAsync().ConfigureAwait(false)).Encode());
         }
 
         if (question.Span is not [OrderQuestion, ..] || RecoveryOrder.Decode(question.Span[1..]) is not { } order)
@@ -92,15 +92,15 @@ internal sealed class RecoveryDriver(INodeClient node, IRecoverableNode own, IPe
         return new(RequestOutcome.Done, Encoding.UTF8.GetBytes(refusal ?? ""));
     }
 
-    private async Task<RecoverySurvey[]> SurveyAllAsync(CancellationToken stop)
+    private async Task<RecoveryReport[]> SurveyAllAsync(CancellationToken stop)
     {
         IEnumerable<NodeId> others =
-            (node.Calls?.Peers ?? []).Where(peer => node.IsConnectedTo(peer) && !own.HasGivenUp(peer));
-        RecoverySurvey?[] surveys = await Task.WhenAll(others.Prepend(node.Node).Select(async member =>
+            (node.CallConnections?.Peers ?? []).Where(peer => node.IsConnectedTo(peer) && !own.HasDeclaredLost(peer));
+        RecoveryReport?[] surveys = await Task.WhenAll(others.Prepend(node.Node).Select(async member =>
             await AskAsync(member, [SurveyQuestion], stop).ConfigureAwait(false) is { } answer
-                ? RecoverySurvey.Decode(answer.Span)
+                ? RecoveryReport.Decode(answer.Span)
                 : null)).ConfigureAwait(false);
-        return [.. surveys.OfType<RecoverySurvey>()];
+        return [.. surveys.OfType<RecoveryReport>()];
     }
 
     // An order that is lost is made again by the next step.
@@ -114,9 +114,9 @@ internal sealed class RecoveryDriver(INodeClient node, IRecoverableNode own, IPe
     {
         if (member == node.Node) { return (await AnswerAsync(question).ConfigureAwait(false)).Reply; }
         if (node.ShardCalls is not { } calls) { return null; }
-        using CancellationTokenSource time = node.Time.Limit(AskTimeout, stop);
-        var request = new ShardRequest(RpcServer.DoorName, ShardRequest.NoShard, question, ChangesNothing: true);
-        ProposeResult result = await calls.AskMemberAsync(member, request, time.Token).ConfigureAwait(false);
+        using CancellationTokenSource time = node.Time.CreateTimeout(AskTimeout, stop);
+        var request = new ShardRequest(RpcServer.DoorName, ShardRequest.NoShard, question, IsRetryable: true);
+        ProposeResult result = await calls.CallMemberAsync(member, request, time.Token).ConfigureAwait(false);
         stop.ThrowIfCancellationRequested(); // A member that was not waited for must not count as lost.
         if (result.Outcome != RequestOutcome.Done) { return null; }
         return result.Reply;

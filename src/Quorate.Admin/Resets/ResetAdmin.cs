@@ -104,7 +104,7 @@ internal sealed class ResetAdmin(
 
     private async Task<RpcError?> ResetAsync(ResetTarget target, CancellationToken gone)
     {
-        using CancellationTokenSource limit = _node.Time.Limit(Limit, gone);
+        using CancellationTokenSource limit = _node.Time.CreateTimeout(Limit, gone);
         CancellationToken stop = limit.Token;
         if (!await HasConsentAsync(stop).ConfigureAwait(false)) { return NotForTests; }
         var reset = new ResetCommand(served.Member.Scheduler.NextRandom() | 1, target.Seed);

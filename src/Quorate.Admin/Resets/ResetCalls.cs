@@ -37,7 +37,7 @@ internal static class ResetCalls
         }
 
         NodeId[] others = [.. members.Select(static one => one.Node).Where(one => one != node.Node).Distinct()];
-        using CancellationTokenSource limit = node.Time.Limit(MaxSilence, stop);
+        using CancellationTokenSource limit = node.Time.CreateTimeout(MaxSilence, stop);
         Task<ProposeResult>[] questions = [.. AskAll(node, others, Consent, limit.Token)];
         Task all = Task.WhenAll(questions);
         await all.WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -58,16 +58,16 @@ internal static class ResetCalls
     public static async Task<ReadOnlyMemory<byte>> ProposeAsync(
         INodeClient node, ShardId shard, ResetCommand command, CancellationToken stop)
     {
-        ProposeResult? result = node.Shows(shard) || node.ShardCalls is not { } others
+        ProposeResult? result = node.CanServe(shard) || node.ShardCalls is not { } others
             ? await node.ProposeAsync(shard, command.Encode(), stop).ConfigureAwait(false)
-            : await others.AskAsync(RequestOf(shard, [Propose, .. command.Encode()]), stop).ConfigureAwait(false);
+            : await others.CallShardAsync(RequestOf(shard, [Propose, .. command.Encode()]), stop).ConfigureAwait(false);
         return result is { Outcome: RequestOutcome.Done } done ? done.Reply : default;
     }
 
     /// <summary>Lets all replicas apply the reset, because some protocols read without asking the leader.</summary>
     public static async Task CatchUpAllAsync(INodeClient node, CancellationToken stop)
     {
-        using CancellationTokenSource limit = node.Time.Limit(MaxCatchUp, stop);
+        using CancellationTokenSource limit = node.Time.CreateTimeout(MaxCatchUp, stop);
         Task[] all = [CatchUpAsync(node, limit.Token), .. AskAll(node, node.ConnectedPeers(), CatchUp, limit.Token)];
         await Task.WhenAll(all).WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
@@ -88,14 +88,14 @@ internal static class ResetCalls
 
     private static Task CatchUpAsync(INodeClient node, CancellationToken stop) => Task.WhenAll(
         node.Keyspaces.All.SelectMany(static one => one.Shards).Concat([ShardId.First, node.ClusterShard])
-            .Where(node.Shows).Select(async shard =>
+            .Where(node.CanServe).Select(async shard =>
                 (await node.ReadAsync(shard, ReadLevel.Linearizable, stop).ConfigureAwait(false)).View?.Dispose()));
 
     private static IEnumerable<Task<ProposeResult>> AskAll(
         INodeClient node, IEnumerable<NodeId> members, byte topic, CancellationToken stop) =>
         members.Select(one =>
-            node.ShardCalls!.AskMemberAsync(one, RequestOf(ShardRequest.NoShard, [topic]), stop).AsTask());
+            node.ShardCalls!.CallMemberAsync(one, RequestOf(ShardRequest.NoShard, [topic]), stop).AsTask());
 
     private static ShardRequest RequestOf(ShardId shard, byte[] body) =>
-        new(RpcServer.DoorName, shard, (byte[])[.. Prefix, .. body], ChangesNothing: true);
+        new(RpcServer.DoorName, shard, (byte[])[.. Prefix, .. body], IsRetryable: true);
 }

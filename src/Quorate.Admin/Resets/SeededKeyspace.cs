@@ -20,7 +20,7 @@ internal sealed record SeededKeyspace(string Name, int Machine)
     public static IEnumerable<SeededKeyspace> Of(KeyspaceList list) =>
         list.All.Select(static one => new SeededKeyspace(one.Name, one.Machine) { QuotaBytes = one.QuotaBytes })
             .Append(Default).Select(one =>
-                one with { HasChangeTopic = list.Told.Contains(one.Name), Limits = list.LimitsOf(one.Name) });
+                one with { HasChangeTopic = list.CdcKeyspaces.Contains(one.Name), Limits = list.LimitsOf(one.Name) });
 
     public static byte[] Encode(IEnumerable<SeededKeyspace> all)
     {

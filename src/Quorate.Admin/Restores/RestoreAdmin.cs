@@ -73,7 +73,7 @@ internal sealed class RestoreAdmin(
             IsSeeded = isSeeded,
             SeededUsers = { seededUsers },
             BatchBytes = Math.Min(MaxBatchBytes, served.Member.MaxRequestBytes),
-            SurplusReplicas = placed.Sum(shard => Math.Max(0, _node.HoldersOf(shard).Count - request.Copies)),
+            SurplusReplicas = placed.Sum(shard => Math.Max(0, _node.NodesHosting(shard).Count - request.Copies)),
         });
     }
 
@@ -191,7 +191,7 @@ internal sealed class RestoreAdmin(
     ];
 
     private static IEnumerable<ShardId> FilledShards(Keyspace keyspace) =>
-        keyspace.ShardsWhere(static role => role.TakesDump);
+        keyspace.ShardsWhere(static role => role.IsRestoredFromDump);
 
     private static ErasureScheme ErasureOf(RestoreBeginRequest request) =>
         new(request.DataFragments, request.ParityFragments);
@@ -242,7 +242,8 @@ internal sealed class RestoreAdmin(
     {
         if (Find(request.Name, request.Id) is not null) { return null; }
         Keyspace? present = _node.Keyspaces.Find(request.Name);
-        if (present is not null && (!present.DataRole.IsWhole || served.Kinds.NameOf(present.Machine) != present.Name))
+        if (present is not null
+            && (!present.DataRole.IsOnlyDataShard || served.Kinds.NameOf(present.Machine) != present.Name))
         {
             return RestoreErrors.Taken(request.Name);
         }
@@ -270,7 +271,7 @@ internal sealed class RestoreAdmin(
             (create, error) = await sites.PlanAsync(create, kind, asked, call.Stop).ConfigureAwait(false);
             create = create with
             {
-                Sites = [.. create.Sites.Select((site, i) => site with { IsAdded = i >= request.DumpedSites })],
+                Sites = [.. create.Sites.Select((site, i) => site with { IsAddedLater = i >= request.DumpedSites })],
             };
         }
 
@@ -304,7 +305,7 @@ internal sealed class RestoreAdmin(
         }
 
         // A keyspace that gets no change topic drops the journal of its dump.
-        if (keyspace.DataRole.IsWhole && served.Kinds.Find(keyspace.Machine)?.Journal is { } journal)
+        if (keyspace.DataRole.IsOnlyDataShard && served.Kinds.Find(keyspace.Machine)?.Journal is { } journal)
         {
             ProposeResult result = await _sender
                 .ProposeAsync(keyspace.Shard, journal.Command(request.Changes), call.Stop).ConfigureAwait(false);

@@ -45,11 +45,11 @@ internal sealed class RestoreSender(INodeClient node)
     public async ValueTask<ProposeResult> ProposeAsync(
         ShardId shard, ReadOnlyMemory<byte> command, CancellationToken stop)
     {
-        if (!node.Shows(shard) && node.ShardCalls is { } others)
+        if (!node.CanServe(shard) && node.ShardCalls is { } others)
         {
             byte[] question = [.. Mark, .. command.Span];
-            var request = new ShardRequest(RpcServer.DoorName, shard, question, ChangesNothing: true);
-            if (await others.AskAsync(request, stop).ConfigureAwait(false) is { } answer) { return answer; }
+            var request = new ShardRequest(RpcServer.DoorName, shard, question, IsRetryable: true);
+            if (await others.CallShardAsync(request, stop).ConfigureAwait(false) is { } answer) { return answer; }
         }
 
         return await node.ProposeAsync(shard, command, stop).ConfigureAwait(false);

@@ -93,7 +93,7 @@ internal static class MemberRisks
     {
         ValueTask<ReadResult> read = node.ReadAsync(ShardId.First, ReadLevel.Local); // A local read does not wait.
         using IReadView? view = read.IsCompletedSuccessfully ? read.Result.View : null;
-        try { return view is not null && RestoreState.Read(view) is { IsFilling: true }; }
+        try { return view is not null && RestoreState.Read(view) is { IsInProgress: true }; }
         catch (IOException) { return false; } // Other checks report a disk that cannot be read.
     }
 

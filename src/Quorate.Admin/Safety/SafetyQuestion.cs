@@ -17,7 +17,7 @@ internal static class SafetyQuestion
     public const int Level = FeatureLevel.SafetyChecks;
 
     private static readonly ShardRequest Request =
-        new(RpcServer.DoorName, ShardRequest.NoShard, new byte[] { 0x56 }, ChangesNothing: true);
+        new(RpcServer.DoorName, ShardRequest.NoShard, new byte[] { 0x56 }, IsRetryable: true);
 
     public static bool IsQuestion(ShardId shard, ReadOnlySpan<byte> question) =>
         shard == Request.Shard && question.SequenceEqual(Request.Body.Span);
@@ -30,7 +30,7 @@ internal static class SafetyQuestion
     {
         if (member == self.Node.Node) { return Read(await DescribeAsync(self).ConfigureAwait(false)); }
         if (self.Node.ShardCalls is not { } calls) { return null; }
-        ProposeResult result = await calls.AskMemberAsync(member, Request, stop).ConfigureAwait(false);
+        ProposeResult result = await calls.CallMemberAsync(member, Request, stop).ConfigureAwait(false);
         try
         {
             return result.Outcome == RequestOutcome.Done
@@ -76,7 +76,7 @@ internal static class SafetyQuestion
         (INodeClient node, HashSet<ShardId> found) = (self.Node, []);
         PlacementReport? report = await node.PlacementsAsync().ConfigureAwait(false);
         if (report?.Nodes.FirstOrDefault(one => one.Node == node.Node)?.Load is not { } load) { return found; }
-        foreach (HeldShard held in load.Shards.Where(held => GrowthLimits.MayName(held, load)))
+        foreach (ReplicaLoad held in load.Shards.Where(held => GrowthLimits.MayName(held, load)))
         {
             if (node.Keyspaces.Find(held.Shard) is not { } keyspace) { continue; }
             if (self.Kinds.Catalog.Find(keyspace.Machine)?.Slots is not { } slots) { continue; }
@@ -99,7 +99,8 @@ internal static class SafetyQuestion
         INodeClient node = self.Node;
         var answer = new MemberSafety
         {
-            Disconnected = { (node.Calls?.Peers ?? []).Where(id => !node.IsConnectedTo(id)).Select(id => id.Value) },
+            Disconnected = { (node.CallConnections?.Peers ?? []).Where(id => !node.IsConnectedTo(id)).Select(
+                id => id.Value) },
             DiskProblem = node.Problems.FirstOrDefault(
                 static one => one.Check is HealthProblem.DiskSpace or HealthProblem.DiskSync)?.Reason ?? "",
             Damaged =
@@ -121,7 +122,7 @@ internal static class SafetyQuestion
         ILookup<ShardId, double> lags = self.Doors.OfType<ISafetySource>().SelectMany(static door => door.Lags())
             .ToLookup(static one => one.Shard, static one => one.Seconds);
         HashSet<ShardId> unsplittable = await FindUnsplittableAsync(self).ConfigureAwait(false);
-        foreach (ShardId shard in node.Keyspaces.Shards.Prepend(ShardId.First).Where(node.Shows))
+        foreach (ShardId shard in node.Keyspaces.Shards.Prepend(ShardId.First).Where(node.CanServe))
         {
             if (node.StatusOf(shard) is not { } status) { continue; }
             var replica = new ReplicaProgressReport
@@ -138,7 +139,7 @@ internal static class SafetyQuestion
 
         // The plan of a takeover reads the same state, and promises whole transactions only if it is consistent.
         if (node.StandbyLag is { } lag && lag != TimeSpan.MaxValue && node is IRecoverableNode own
-            && (await own.SurveyAsync().ConfigureAwait(false)).IsConsistentStandby)
+            && (await own.GetRecoveryReportAsync().ConfigureAwait(false)).IsConsistentStandby)
         {
             answer.StandbyLag = Milliseconds(lag.TotalSeconds);
         }

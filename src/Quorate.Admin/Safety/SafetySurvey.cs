@@ -38,13 +38,15 @@ internal sealed class SafetySurvey(MemberServices self)
 
         // A member that does not lead learns of another's silence only after several seconds.
         IEnumerable<NodeFacts> members = report.Nodes.Select(
-            member => member.IsHeard && !_node.IsConnectedTo(member.Node) ? member with { Silence = 1 } : member);
-        report = (report with { Nodes = [.. members] }).Current();
+            member => member.IsReachable && !_node.IsConnectedTo(member.Node)
+                ? member with { UnreachableMilliseconds = 1 }
+                : member);
+        report = (report with { Nodes = [.. members] }).WithoutStaleLoad();
         return new(report with { Shrinking = FindShrinking(report) })
         {
             Names = MemberNames.Of(_node).Records.ToDictionary(static one => one.Key, static one => one.Value.Name),
             Kinds = self.Kinds.Catalog,
-            IsHeldBack = _node.HoldReason is not null,
+            IsHeldBack = _node.StandbyWaitReason is not null,
             Now = _node.AgreedTime.ToUnixTimeMilliseconds(),
             MaxLag = SafetyFacts.MaxLagFor(self.ElectionTimeout),
         };
@@ -57,10 +59,10 @@ internal sealed class SafetySurvey(MemberServices self)
     {
         SafetyFacts? facts = await LocalAsync().ConfigureAwait(false);
         if (facts is null || !AsksMembers) { return facts; }
-        using CancellationTokenSource time = _node.Time.Limit(GuardTime, stop);
+        using CancellationTokenSource time = _node.Time.CreateTimeout(GuardTime, stop);
         IEnumerable<NodeId> members = only is { } one
             ? [one]
-            : facts.Placement.Nodes.Where(static member => member.IsHeard).Select(static member => member.Node);
+            : facts.Placement.Nodes.Where(static member => member.IsReachable).Select(static member => member.Node);
         return facts with
         {
             Reports = await AskAllAsync(
@@ -71,7 +73,7 @@ internal sealed class SafetySurvey(MemberServices self)
     /// <summary>True if this member has a connection to another, or gets one soon, as after a restart.</summary>
     public async Task<bool> ReachesAsync(NodeId member, CancellationToken stop)
     {
-        using CancellationTokenSource time = _node.Time.Limit(GuardTime, stop);
+        using CancellationTokenSource time = _node.Time.CreateTimeout(GuardTime, stop);
         while (IsServer && !_node.IsConnectedTo(member))
         {
             if (time.IsCancellationRequested) { return false; }
@@ -85,7 +87,7 @@ internal sealed class SafetySurvey(MemberServices self)
     public ShardId[] VolumesOn(NodeId member) => self.Doors.Count == 0 ? [] :
     [
         .. from shard in _node.PlacementMap?.All ?? []
-           where _node.Keyspaces.RoleOf(shard.Shard).KeepsFiles && shard.Wanted.Any(place => place.Node == member)
+           where _node.Keyspaces.RoleOf(shard.Shard).StoresFiles && shard.Desired.Any(place => place.Node == member)
            select shard.Shard,
     ];
 
@@ -94,7 +96,7 @@ internal sealed class SafetySurvey(MemberServices self)
     {
         if (await LocalAsync().ConfigureAwait(false) is not { } facts) { return null; }
         IEnumerable<ShardId> able =
-            volumes.Except(facts.Placement.Groups().Where(static one => !one.HasMajority).Select(g => g.Shard.Shard));
+            volumes.Except(facts.Placement.Groups().Where(static one => !one.HasQuorum).Select(g => g.Shard.Shard));
         return facts with
         {
             Chunks = await AskAllAsync(able, (one, end) => ChunksAsync(one, isFresh: true, end), stop)
@@ -107,7 +109,7 @@ internal sealed class SafetySurvey(MemberServices self)
     /// <param name="stop">Gives up.</param>
     public async Task<SafetyFacts?> AllAsync(bool isFresh, CancellationToken stop)
     {
-        using CancellationTokenSource time = _node.Time.Limit(SurveyTime, stop);
+        using CancellationTokenSource time = _node.Time.CreateTimeout(SurveyTime, stop);
 
         // The operator must not wait for a read that cannot succeed.
         bool isHopeless = isFresh
@@ -116,8 +118,8 @@ internal sealed class SafetySurvey(MemberServices self)
         if (await LocalAsync().ConfigureAwait(false) is not { } facts) { return null; }
         PlacementReport map = facts.Placement;
         Dictionary<ShardId, bool> hasQuorum = map.Groups()
-            .Where(group => map.Keyspaces.RoleOf(group.Shard.Shard).KeepsFiles && group.Voters.Any(facts.IsReachable))
-            .ToDictionary(static group => group.Shard.Shard, group => group.HasMajority && !facts.IsHeldBack);
+            .Where(group => map.Keyspaces.RoleOf(group.Shard.Shard).StoresFiles && group.Voters.Any(facts.IsReachable))
+            .ToDictionary(static group => group.Shard.Shard, group => group.HasQuorum && !facts.IsHeldBack);
         Task<ConcurrentDictionary<ShardId, HeldChunks[]>> chunks =
             AskAllAsync(hasQuorum.Keys, (one, end) => ChunksAsync(one, isFresh && hasQuorum[one], end), time.Token);
         return facts with
@@ -125,7 +127,7 @@ internal sealed class SafetySurvey(MemberServices self)
             IsConfirmed = backups is not null && (isFresh || map.Leader != NodeId.None),
             Backups = backups ?? ScheduleState.None,
             Reports = _node.Level < SafetyQuestion.Level || _node.ShardCalls is null ? null : await AskAllAsync(
-                map.Nodes.Where(static member => member.IsHeard).Select(static member => member.Node),
+                map.Nodes.Where(static member => member.IsReachable).Select(static member => member.Node),
                 (member, end) => SafetyQuestion.AskAsync(self, member, end), time.Token).ConfigureAwait(false),
             Chunks = await chunks.ConfigureAwait(false),
         };
@@ -163,12 +165,12 @@ internal sealed class SafetySurvey(MemberServices self)
     private HashSet<ShardId> FindShrinking(PlacementReport report)
     {
         Dictionary<NodeId, bool> isHeard =
-            report.Nodes.ToDictionary(static member => member.Node, static member => member.IsHeard);
+            report.Nodes.ToDictionary(static member => member.Node, static member => member.IsReachable);
         return
         [
             .. from shard in report.Table.All
                where shard.Members.Any(one => !isHeard.ContainsKey(one.Node))
-               let voters = shard.Members.Where(static one => one.Part == ReplicaPart.Voter)
+               let voters = shard.Members.Where(static one => one.Role == ReplicaRole.Voter)
                    .Select(static one => one.Node).ToArray()
                where !voters.All(isHeard.ContainsKey) && HasQuorum([.. voters.Where(isHeard.ContainsKey)])
                where HasQuorum(voters) || _node.StatusOf(shard.Shard) is { Leader.IsNone: false }
@@ -192,7 +194,7 @@ internal sealed class SafetySurvey(MemberServices self)
     // Null if the read fails. After a linearizable read, this member's map has every finished change.
     private async Task<ScheduleState?> ReadClusterAsync(bool isFresh, CancellationToken stop)
     {
-        using CancellationTokenSource time = _node.Time.Limit(MapTime, stop);
+        using CancellationTokenSource time = _node.Time.CreateTimeout(MapTime, stop);
         ShardId shard = _node.ClusterShard;
         ReadLevel level = isFresh ? ReadLevel.Linearizable : ReadLevel.Local;
         using IReadView? view = (await _node.ReadAsync(shard, level, time.Token).ConfigureAwait(false)).View;

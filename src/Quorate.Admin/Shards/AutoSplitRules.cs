@@ -22,7 +22,7 @@ internal static class AutoSplitRules
 
     /// <summary>A policy as responses have it; null if it is off.</summary>
     public static AutoSplitSettings? MessageOf(SplitPolicy policy) =>
-        policy.IsOn ? new() { Bytes = policy.Bytes, BytesPerSecond = policy.BytesPerSecond } : null;
+        policy.IsEnabled ? new() { Bytes = policy.Bytes, BytesPerSecond = policy.BytesPerSecond } : null;
 
     /// <summary>Returns why a keyspace cannot have these settings; null if it can, or if there are none.</summary>
     public static RpcError? Objection(INodeClient node, AutoSplitSettings? asked, bool isSharded, bool isCache) =>

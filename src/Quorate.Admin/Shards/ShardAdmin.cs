@@ -46,7 +46,7 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
         AutoSplitSettings asked = request.AutoSplit ?? new();
         Keyspace? keyspace = _node.Keyspaces.Find(request.Name);
         bool isCache = keyspace is not null && !asked.Off && await IsCache(keyspace.Shard, call).ConfigureAwait(false);
-        bool isSharded = keyspace is null or { DataRole.HasSlots: true } or { WantedShards: > 0 };
+        bool isSharded = keyspace is null or { DataRole.HasSlots: true } or { TargetShardCount: > 0 };
         return AutoSplitRules.Objection(_node, asked, isSharded, isCache) is { } objection
             ? objection
             : await records.Propose(AutoSplitRules.CommandOf(request.Name, asked), call).ConfigureAwait(false);
@@ -61,7 +61,7 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
         if (error is not null) { return error; }
 
         // This comes last, so that nobody deletes a change topic for a growth that is then refused.
-        if (_node.Keyspaces.Told.Contains(request.Name)) { return RpcErrors.GrowthWithChanges; }
+        if (_node.Keyspaces.CdcKeyspaces.Contains(request.Name)) { return RpcErrors.GrowthWithChanges; }
         var grow = new KvCommand.KeyspaceGrow(request.Name, request.Shards);
         return await records.Propose(grow, call).ConfigureAwait(false);
     }
@@ -93,11 +93,11 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
         if (request.Shards < shards) { return Refusal($"the keyspace has {shards} shards, which cannot be merged"); }
 
         // A growth that is under way waits for room by itself.
-        if (request.Shards == shards || keyspace.WantedShards > 0) { return null; }
+        if (request.Shards == shards || keyspace.TargetShardCount > 0) { return null; }
         if (await IsCache(keyspace.Shard, call).ConfigureAwait(false)) { return RpcErrors.ShardOfCache; }
-        bool rewritesRows = keyspace.DataRole.IsWhole && layout.RewritesRows;
+        bool rewritesRows = keyspace.DataRole.IsOnlyDataShard && layout.RewritesRows;
         return await _node.PlacementsAsync().ConfigureAwait(false) is { } report
-            && GrowthRules.Objection(report, keyspace, rewritesRows, NameOf) is { } reason
+            && GrowthRules.ReasonNotToStart(report, keyspace, rewritesRows, NameOf) is { } reason
                 ? Refusal(reason)
                 : null;
     }
@@ -105,7 +105,7 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
     // The shard itself refuses too, but cannot say why. All shards of a keyspace have the same limit.
     private async ValueTask<bool> IsCache(ShardId shard, RpcCall call)
     {
-        if (_node.Keyspaces.Find(shard) is not { } keyspace || !_node.Shows(keyspace.Shard)) { return false; }
+        if (_node.Keyspaces.Find(shard) is not { } keyspace || !_node.CanServe(keyspace.Shard)) { return false; }
         ReadResult read =
             await _node.ReadAsync(keyspace.Shard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
         if (read.View is not { } view) { return false; }

@@ -30,7 +30,7 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
     public static RpcError? AgainstReplicas(Keyspace keyspace, int replicas, PlacementReport report) =>
         !keyspace.HasRegions ? (replicas == 1 ? null : OneReplica)
         : replicas == 0 ? Invalid("a site stays in its region, so --replicas must be 1, 3, 5 or 7")
-        : SitePlaces.Choose(report, keyspace.Sites.Select(static site => site.Region), replicas, [], mayShare: true)
+        : SitePlacer.Choose(report, keyspace.Sites.Select(static site => site.Region), replicas, [], mayShare: true)
             .FirstOrDefault(place => place.Members.Length < replicas) is { } small ? TooFewMembers(small, replicas)
         : null;
 
@@ -61,7 +61,7 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
         if (error is not null) { return (create, error); }
         IEnumerable<string> regions = hasRegions ? asked.Regions : Enumerable.Repeat("", count);
         bool mayShare = create.Restore is not null && _node.Level >= FeatureLevel.SiteQuorums;
-        (ImmutableArray<SitePlace> places, error) = await PlaceAsync(
+        (ImmutableArray<SitePlacement> places, error) = await PlaceAsync(
             regions, replicas, keyspace: null, removed: default, mayShare, stop).ConfigureAwait(false);
         return (create with { Copies = 0, Sites = places, Quorums = quorums }, error);
     }
@@ -91,7 +91,8 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
         error = request.Remove != 0 && removed is null
                 ? Unfit($"keyspace {keyspace.Name} has no site {request.Remove}; 'quorate site list' shows its sites")
             : removed is not null && keyspace.Sites.All(
-                site => site == removed || site.IsFilling || _node.IsVacant(site.Shard)) ? RpcErrors.LastFilledSite
+                site => site == removed || site.IsCatchingUp || _node.HasLostAllHosts(site.Shard))
+                    ? RpcErrors.LastFilledSite
             : request.Add && keyspace.HasRegions != (region.Length > 0) ? Invalid(keyspace.HasRegions
                 ? $"keyspace {keyspace.Name} has a site in each of its regions; name the new one with --region"
                 : $"keyspace {keyspace.Name} has no regions; omit --region")
@@ -99,11 +100,11 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
             : AgainstQuorums(change.Quorums, after.Count, acceptsLoss);
         if (error is null && request.Add)
         {
-            int replicas = Math.Max(1, _node.CopiesOf(keyspace.Sites[0].Shard));
-            (ImmutableArray<SitePlace> places, error) = await PlaceAsync(
+            int replicas = Math.Max(1, _node.ReplicationFactorOf(keyspace.Sites[0].Shard));
+            (ImmutableArray<SitePlacement> places, error) = await PlaceAsync(
                 [region], replicas, keyspace, change.Removed, mayShare: false, call.Stop).ConfigureAwait(false);
             if (error is not null && removed?.Region == region && change.Quorums == keyspace.Quorums
-                && !_node.IsVacant(removed.Shard))
+                && !_node.HasLostAllHosts(removed.Shard))
             {
                 return await ReplaceInPlaceAsync(keyspace, removed).ConfigureAwait(false);
             }
@@ -118,14 +119,14 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
         new(write == 0 ? usual.Write : write, read == 0 ? usual.Read : read);
 
     private static RpcError? AgainstQuorums(SiteQuorums quorums, int sites, bool acceptsLoss) =>
-        !quorums.Fit(sites) ? Invalid(
+        !quorums.AreValidFor(sites) ? Invalid(
             $"--write would be {quorums.Write} and --read {quorums.Read}, but both must be from 1 to {sites}, the "
             + "number of sites; give other values")
         : quorums.Write == 1 && !acceptsLoss ? Invalid(
             "with --write 1, the loss of one disk can lose acknowledged writes; add --accept-write-loss to allow that")
         : null;
 
-    private static RpcError TooFewMembers(SitePlace place, int replicas) => Unfit(place.Region.Length == 0
+    private static RpcError TooFewMembers(SitePlacement place, int replicas) => Unfit(place.Region.Length == 0
         ? "each site needs a reachable member of its own, and there are too few; start or add members first"
         : $"the site in region {place.Region} needs {replicas} reachable members whose --zone is {place.Region} or "
             + $"starts with {place.Region}/, but there are {place.Members.Length}; start or add members there, or "
@@ -160,7 +161,7 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
         });
     }
 
-    private async ValueTask<(ImmutableArray<SitePlace> Places, RpcError? Error)> PlaceAsync(
+    private async ValueTask<(ImmutableArray<SitePlacement> Places, RpcError? Error)> PlaceAsync(
         IEnumerable<string> regions, int replicas, Keyspace? keyspace, ShardId removed, bool mayShare,
         CancellationToken stop)
     {
@@ -171,16 +172,17 @@ internal sealed class SiteAdmin(ServedKeyspace served, ClusterRecords records)
 
         report = report with
         {
-            Nodes = [.. report.Nodes.Select(one => one with { Silence = _node.IsConnectedTo(one.Node) ? 0 : 1 })],
+            Nodes = [.. report.Nodes.Select(
+                one => one with { UnreachableMilliseconds = _node.IsConnectedTo(one.Node) ? 0 : 1 })],
         };
 
         // An additional site needs the keyspace's label. A replacement restores redundancy, and only prefers it.
         string label = keyspace is null ? "" : report.Table.LabelOf(keyspace);
         string required = removed == default ? label : "";
-        ImmutableArray<SitePlace> places = SitePlaces.Choose(
-            report.Having(required), regions, replicas,
-            keyspace is null ? [] : report.Table.OtherSites(keyspace, removed), mayShare, label);
-        SitePlace? small = places.FirstOrDefault(place => place.Members.Length < replicas);
+        ImmutableArray<SitePlacement> places = SitePlacer.Choose(
+            report.WithLabel(required), regions, replicas,
+            keyspace is null ? [] : report.Table.MembersOfOtherSites(keyspace, removed), mayShare, label);
+        SitePlacement? small = places.FirstOrDefault(place => place.Members.Length < replicas);
         return (places, small is null ? null : required.Length == 0 ? TooFewMembers(small, replicas) : Unfit(
             $"keyspace {keyspace!.Name} is tied to the label {label}, and too few reachable members with it are free "
             + $"for another site; start more members with --labels {label}"));

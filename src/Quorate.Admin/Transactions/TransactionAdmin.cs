@@ -171,7 +171,7 @@ internal sealed class TransactionAdmin(ServedKeyspace served)
             : RpcResult.Of(new TransactionReopenResponse { Header = served.ClusterHeader(), Opened = replies.Length });
     }
 
-    private CancellationTokenSource Limit(CancellationToken stop) => _node.Time.Limit(CallTime, stop);
+    private CancellationTokenSource Limit(CancellationToken stop) => _node.Time.CreateTimeout(CallTime, stop);
 
     // A read, unlike Resolve, does not abort an attempt that its driver is about to commit.
     private async Task<RpcError?> RefusalAsync(AttemptId attempt, ShardId coordinator, RpcCall call)

@@ -26,16 +26,16 @@ internal static class AccessQuestions
     public static bool IsQuestion(ReadOnlySpan<byte> question) => question.StartsWith(Prefix);
 
     /// <summary>The mark of a replica, which may be stale; null if no replica answers.</summary>
-    public static async ValueTask<AccessMark?> MarkAsync(INodeClient node, ShardId shard, CancellationToken stop)
+    public static async ValueTask<AccessVersion?> MarkAsync(INodeClient node, ShardId shard, CancellationToken stop)
     {
-        if (node.AccessOf(shard) is { } own) { return own; }
+        if (node.AccessMarkOf(shard) is { } own) { return own; }
         if (await AskAsync(node, shard, [MarkTopic], stop).ConfigureAwait(false) is not { } reply)
         {
-            return node.AccessOf(shard);
+            return node.AccessMarkOf(shard);
         }
 
         var reader = new ByteReader(reply.Span);
-        return AccessMark.Read(ref reader);
+        return AccessVersion.Read(ref reader);
     }
 
     /// <summary>Proposes a copy. Returns true if the keyspace has it afterwards.</summary>
@@ -46,7 +46,7 @@ internal static class AccessQuestions
         copy.Encode(plain);
         var command = new ByteWriter(plain.Length + 16);
         KvCommand.EncodeFrom(command, KvCaller.Member, plain.Written);
-        ReadOnlyMemory<byte>? reply = node.AccessOf(shard) is null
+        ReadOnlyMemory<byte>? reply = node.AccessMarkOf(shard) is null
             ? await AskAsync(node, shard, [CopyTopic, .. command.Written], stop).ConfigureAwait(false)
             : ReplyOf(await node.ProposeAsync(shard, command.WrittenMemory, stop).ConfigureAwait(false));
         return reply is { } bytes && KvReply.TryDecode(bytes, out KvReply? decoded) && decoded is KvReply.AuthDone;
@@ -73,7 +73,7 @@ internal static class AccessQuestions
             return new(result.Outcome, result.Reply);
         }
 
-        if (body.Span is [MarkTopic]) { node.AccessOf(shard)?.Write(reply); }
+        if (body.Span is [MarkTopic]) { node.AccessMarkOf(shard)?.Write(reply); }
         else if (body.Span is [LoginsTopic] && node.Keyspaces.Find(shard) is { } keyspace)
         {
             (await KeyspaceLogins.ReadHereAsync(node, served.Kinds, keyspace, stop).ConfigureAwait(false))
@@ -93,8 +93,8 @@ internal static class AccessQuestions
     {
         if (node.ShardCalls is not { } others || node.Level < FeatureLevel.ClusterUsers) { return null; }
         byte[] question = [.. Prefix, .. body];
-        var request = new ShardRequest(RpcServer.DoorName, shard, question, ChangesNothing: true);
-        return ReplyOf(await others.AskAsync(request, stop).ConfigureAwait(false));
+        var request = new ShardRequest(RpcServer.DoorName, shard, question, IsRetryable: true);
+        return ReplyOf(await others.CallShardAsync(request, stop).ConfigureAwait(false));
     }
 
     private static ReadOnlyMemory<byte>? ReplyOf(ProposeResult? result) =>

@@ -34,7 +34,7 @@ internal sealed class AdministratorCheck(INodeClient node, AuthOptions options, 
         bytes.Text(call.Token ?? "");
         bytes.Text(call.CertificateUser ?? "");
         ProposeResult? answer = null;
-        if (!node.Shows(keyspace.Shard) && node.ShardCalls is { } others)
+        if (!node.CanServe(keyspace.Shard) && node.ShardCalls is { } others)
         {
             if (node.Level < FeatureLevel.AdministratorChecks)
             {
@@ -43,8 +43,8 @@ internal sealed class AdministratorCheck(INodeClient node, AuthOptions options, 
             }
 
             var question = new ShardRequest(
-                RpcServer.DoorName, keyspace.Shard, bytes.WrittenMemory, ChangesNothing: true);
-            answer = await others.AskAsync(question, call.Stop).ConfigureAwait(false);
+                RpcServer.DoorName, keyspace.Shard, bytes.WrittenMemory, IsRetryable: true);
+            answer = await others.CallShardAsync(question, call.Stop).ConfigureAwait(false);
         }
 
         if (answer is not { } result)

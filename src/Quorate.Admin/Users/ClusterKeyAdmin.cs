@@ -74,14 +74,14 @@ internal sealed class ClusterKeyAdmin(INodeClient node, UserSpreader spreader)
     public async ValueTask<(ReadOnlyMemory<byte> Reply, RpcError? Error)> RunAsync(
         KeyOrder order, CancellationToken stop)
     {
-        if (!node.Shows(ShardId.First) && node.ShardCalls is { } others)
+        if (!node.CanServe(ShardId.First) && node.ShardCalls is { } others)
         {
             var question = new ByteWriter();
             question.Raw(Mark);
             order.Write(question);
             var request =
-                new ShardRequest(RpcServer.DoorName, ShardId.First, question.WrittenMemory, ChangesNothing: false);
-            if (await others.AskAsync(request, stop).ConfigureAwait(false) is { } answer)
+                new ShardRequest(RpcServer.DoorName, ShardId.First, question.WrittenMemory, IsRetryable: false);
+            if (await others.CallShardAsync(request, stop).ConfigureAwait(false) is { } answer)
             {
                 if (answer.Outcome != RequestOutcome.Done) { return (default, ErrorOf(answer.Outcome)); }
                 var from = new ByteReader(answer.Reply.Span);
@@ -98,7 +98,7 @@ internal sealed class ClusterKeyAdmin(INodeClient node, UserSpreader spreader)
     {
         var from = new ByteReader(question.Span[Mark.Length..]);
         var order = KeyOrder.Read(ref from);
-        if (!from.AtEnd || !node.Shows(ShardId.First)) { return new(RequestOutcome.NoShard, default); }
+        if (!from.AtEnd || !node.CanServe(ShardId.First)) { return new(RequestOutcome.NoShard, default); }
         (ReadOnlyMemory<byte> reply, RpcError? error) = await RunHereAsync(order, stop).ConfigureAwait(false);
         var answer = new ByteWriter();
         answer.U8((byte)(error?.Status ?? default));

@@ -61,7 +61,7 @@ internal sealed class ClusterLogins(INodeClient node, Logins logins)
         string name, long revision, string password, CancellationToken stop)
     {
         // The lock implies that every member knows the question.
-        if (IsLocked && !node.Shows(ShardId.First) && node.ShardCalls is { } others)
+        if (IsLocked && !node.CanServe(ShardId.First) && node.ShardCalls is { } others)
         {
             var question = new ByteWriter();
             question.Raw(Mark);
@@ -69,8 +69,8 @@ internal sealed class ClusterLogins(INodeClient node, Logins logins)
             question.VarInt(revision);
             question.Text(password);
             var request =
-                new ShardRequest(RpcServer.DoorName, ShardId.First, question.WrittenMemory, ChangesNothing: true);
-            if (await others.AskAsync(request, stop).ConfigureAwait(false) is { } answer)
+                new ShardRequest(RpcServer.DoorName, ShardId.First, question.WrittenMemory, IsRetryable: true);
+            if (await others.CallShardAsync(request, stop).ConfigureAwait(false) is { } answer)
             {
                 return answer.Outcome != RequestOutcome.Done ? (null, RpcErrors.Of(answer.Outcome))
                     : answer.Reply.IsEmpty ? (null, RpcErrors.AuthFailed)

@@ -20,7 +20,7 @@ internal sealed record KeyspaceLogins(bool IsUntrusting, int OwnUserCount, Immut
     public static async ValueTask<KeyspaceLogins?> InspectAsync(
         INodeClient node, Catalog catalog, Keyspace keyspace, CancellationToken stop)
     {
-        if (!node.Shows(keyspace.Shard)
+        if (!node.CanServe(keyspace.Shard)
             && await AccessQuestions.LoginsAsync(node, keyspace.Shard, stop).ConfigureAwait(false) is { } reply)
         {
             return Read(reply.Span);

@@ -30,12 +30,13 @@ internal sealed class PasswordExpiry(INodeClient node)
         (Dictionary<ShardId, Rotations> before, _known) = (_known, []);
         foreach (ShardId shard in list.All.Select(static keyspace => keyspace.Shard).Prepend(ShardId.First))
         {
-            if (node.AccessOf(shard) is not { RequiresLogin: true } || node.StatusOf(shard)?.LeaderNode != node.Node)
+            if (node.AccessMarkOf(shard) is not { RequiresLogin: true }
+                || node.StatusOf(shard)?.LeaderNode != node.Node)
             {
                 continue;
             }
 
-            using CancellationTokenSource attempt = node.Time.Limit(MaxPerKeyspace, stop);
+            using CancellationTokenSource attempt = node.Time.CreateTimeout(MaxPerKeyspace, stop);
             try
             {
                 await RetireAsync(shard, before.GetValueOrDefault(shard), attempt.Token).ConfigureAwait(false);

@@ -17,7 +17,7 @@ internal static class PublicPolicies
     {
         if (served.Member.Kinds.Find(keyspace.Machine)?.PublicBucketsIn is null) { return []; }
         ShardId shard = keyspace.Shard;
-        if (!served.Node.Shows(shard) && served.Node.Level >= FeatureLevel.BucketSettings
+        if (!served.Node.CanServe(shard) && served.Node.Level >= FeatureLevel.BucketSettings
             && await AccessQuestions.PoliciesAsync(served.Node, shard, stop).ConfigureAwait(false) is { } reply)
         {
             return Read(reply.Span);

@@ -8,7 +8,8 @@ namespace Quorate.Admin;
 /// <param name="Mark">Its mark before the pass, which may be stale; null if it did not answer.</param>
 /// <param name="IsDone">True if it has confirmed the copy of this pass.</param>
 /// <param name="Rival">Its mark as read linearizably after another copy has won; otherwise null.</param>
-internal sealed record CopyResult(string Name, ShardId Shard, AccessMark? Mark, bool IsDone, AccessMark? Rival = null);
+internal sealed record CopyResult(
+    string Name, ShardId Shard, AccessVersion? Mark, bool IsDone, AccessVersion? Rival = null);
 
 /// <summary>The result of one pass of <see cref="UserSpreader"/>.</summary>
 /// <param name="Copies">A result for each keyspace; none if the pass could not copy.</param>

@@ -42,7 +42,7 @@ internal sealed class UserReconciler(INodeClient node, UserSpreader spreader) : 
         long compared = 0;
         while (true)
         {
-            await Task.Delay(Period, node.Time.Upkeep, stop).ConfigureAwait(false);
+            await Task.Delay(Period, node.Time.Coalescing, stop).ConfigureAwait(false);
             await _expiry.RetireAsync(stop).ConfigureAwait(false);
             if (!_spreader.LeadsDefault || !await _spreader.IsInUseAsync(stop).ConfigureAwait(false)) { continue; }
             KeyspaceList list = node.Keyspaces;

@@ -102,14 +102,14 @@ internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
         }
 
         // The marks are read before the source, so that a copy is never older than the one that it replaces.
-        var marks = new ConcurrentDictionary<ShardId, AccessMark?>();
+        var marks = new ConcurrentDictionary<ShardId, AccessVersion?>();
         await ForEachAsync(keyspaces, MaxParallel, async keyspace => marks[keyspace.Shard] = await WithinAsync(
             patience, attempt => AccessQuestions.MarkAsync(node, keyspace.Shard, attempt), stop).ConfigureAwait(false))
             .ConfigureAwait(false);
         UserSource? source =
             await WithinAsync(MaxAttempt, attempt => ReadAsync(keyspaces, attempt), stop).ConfigureAwait(false);
         bool lacksLock = source is null
-            ? node.AccessOf(ShardId.First) is { RequiresLogin: false } && LeadsDefault
+            ? node.AccessMarkOf(ShardId.First) is { RequiresLogin: false } && LeadsDefault
             : !source.State.IsLocked && source.Released != list.LockId;
         if (list.IsLocked && lacksLock)
         {
@@ -144,7 +144,7 @@ internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
     }
 
     private async ValueTask<CopyResult[]> CopyAsync(
-        Keyspace[] keyspaces, ConcurrentDictionary<ShardId, AccessMark?> marks, UserSource source, bool isLocked,
+        Keyspace[] keyspaces, ConcurrentDictionary<ShardId, AccessVersion?> marks, UserSource source, bool isLocked,
         CancellationToken stop)
     {
         Dictionary<ShardId, WantedCopy> wanted = [];
@@ -168,7 +168,7 @@ internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
             bool isDone = marks[shard] is { } mark && (wanted[shard].After(mark) is not { } copy || await WithinAsync(
                 MaxAttempt, attempt => AccessQuestions.CopyAsync(node, shard, copy, attempt), stop)
                 .ConfigureAwait(false));
-            AccessMark? rival = !isDone && node.AccessOf(shard)?.Sequence > marks[shard]?.Sequence
+            AccessVersion? rival = !isDone && node.AccessMarkOf(shard)?.Sequence > marks[shard]?.Sequence
                 ? await WithinAsync(MaxAttempt, attempt => CurrentMarkAsync(shard, attempt), stop).ConfigureAwait(false)
                 : null;
             copies.Add(new(keyspace.Name, shard, marks[shard], isDone, rival));
@@ -176,8 +176,8 @@ internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
         return [.. copies];
     }
 
-    private async ValueTask<AccessMark?> CurrentMarkAsync(ShardId shard, CancellationToken stop) =>
-        await CatchUpAsync(shard, stop).ConfigureAwait(false) ? node.AccessOf(shard) : null;
+    private async ValueTask<AccessVersion?> CurrentMarkAsync(ShardId shard, CancellationToken stop) =>
+        await CatchUpAsync(shard, stop).ConfigureAwait(false) ? node.AccessMarkOf(shard) : null;
 
     private async ValueTask<bool> CatchUpAsync(ShardId shard, CancellationToken stop)
     {
@@ -214,7 +214,7 @@ internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
     private async ValueTask<T?> WithinAsync<T>(
         TimeSpan limit, Func<CancellationToken, ValueTask<T>> work, CancellationToken stop)
     {
-        using CancellationTokenSource attempt = node.Time.Limit(limit, stop);
+        using CancellationTokenSource attempt = node.Time.CreateTimeout(limit, stop);
         try
         {
             return await work(attempt.Token).ConfigureAwait(false);

@@ -14,7 +14,7 @@ internal sealed class WantedCopy
     private readonly ILookup<int, CopiedRole> _roles;
     private readonly ILookup<int, AccessKey> _keys;
     private readonly int[] _bytes = new int[ClusterUsers.Parts];
-    private readonly AccessMark _mark;
+    private readonly AccessVersion _mark;
 
     public WantedCopy(UserSource source, string keyspace, int machine, bool isLocked, bool hasKeys = false)
     {
@@ -44,14 +44,14 @@ internal sealed class WantedCopy
         content.Bool(isLocked);
         foreach (ulong part in parts) { content.U64(part); }
         UInt128 digest = BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(content.Written));
-        _mark = new(Sequence: 0, digest, isLocked) { Parts = [.. parts] };
+        _mark = new(Sequence: 0, digest, isLocked) { PartHashes = [.. parts] };
     }
 
     /// <summary>The size of the parts that a keyspace with this mark lacks.</summary>
-    public long BytesAfter(AccessMark mark) => Changed(mark).Sum(part => (long)_bytes[part]);
+    public long BytesAfter(AccessVersion mark) => Changed(mark).Sum(part => (long)_bytes[part]);
 
     /// <summary>The command for a keyspace with this mark; null if the keyspace is up to date.</summary>
-    public KvCommand.UsersCopy? After(AccessMark mark) => mark.Digest == _mark.Digest ? null : new(
+    public KvCommand.UsersCopy? After(AccessVersion mark) => mark.Digest == _mark.Digest ? null : new(
         _mark with { Sequence = mark.Sequence + 1 }, mark.Digest,
         Changed(mark).Aggregate(0UL, static (bits, part) => bits | (1UL << part)),
         [.. Changed(mark).SelectMany(part => _users[part])], [.. Changed(mark).SelectMany(part => _roles[part])])
@@ -59,6 +59,6 @@ internal sealed class WantedCopy
         Keys = [.. Changed(mark).SelectMany(part => _keys[part])],
     };
 
-    private IEnumerable<int> Changed(AccessMark mark) => Enumerable.Range(0, ClusterUsers.Parts)
-        .Where(part => _mark.Parts[part] != mark.Parts.ElementAtOrDefault(part));
+    private IEnumerable<int> Changed(AccessVersion mark) => Enumerable.Range(0, ClusterUsers.Parts)
+        .Where(part => _mark.PartHashes[part] != mark.PartHashes.ElementAtOrDefault(part));
 }

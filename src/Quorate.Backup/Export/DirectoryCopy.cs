@@ -16,7 +16,7 @@ internal sealed class DirectoryCopy : IDisposable
     private DirectoryCopy(string path, DataKeys? keys)
     {
         _disk = new(path);
-        Files = keys?.Unlock(_disk) ?? _disk;
+        Files = keys?.WrapFileSystem(_disk) ?? _disk;
     }
 
     /// <summary>The copy. It is encrypted if the directory is.</summary>

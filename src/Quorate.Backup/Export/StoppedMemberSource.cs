@@ -49,9 +49,9 @@ internal sealed class StoppedMemberSource : IBackupSource
                     ExitCode.Precondition, $"{directory} is not the data directory of a member, or holds no data.");
             }
 
-            using DataDirectoryLock? held = DataDirectoryLock.TakeToRead(directory);
+            using DataDirectoryLock? held = DataDirectoryLock.AcquireShared(directory);
             DataKeys? keys = KeysFile.Read(files, masters);
-            files = keys?.Unlock(files) ?? files;
+            files = keys?.WrapFileSystem(files) ?? files;
             Dictionary<ShardId, LogEntry> settlements = [];
 
             // Committed parts show only after the whole log. A second replay then applies them as one more entry.
@@ -171,10 +171,10 @@ internal sealed class StoppedMemberSource : IBackupSource
                 notes.Add($"Keyspace {keyspace.Name} may be outdated: the member had been removed from {shard}.");
             }
 
-            int copies = map.Placements?.Find(keyspace.PlacedShards.First())?.Copies ?? 0;
+            int copies = map.Placements?.Find(keyspace.PlacedShards.First())?.ReplicationFactor ?? 0;
             keyspaces.Add(new(
                 keyspace.Name, _catalog.NameOf(keyspace.Machine), keyspace.Shard.Value, copies, keyspace.QuotaBytes,
-                map.Keyspaces.Told.Contains(keyspace.Name))
+                map.Keyspaces.CdcKeyspaces.Contains(keyspace.Name))
             {
                 Limits = map.Keyspaces.LimitsOf(keyspace.Name),
             });
@@ -194,7 +194,7 @@ internal sealed class StoppedMemberSource : IBackupSource
                 ? "It was the only voter of each shard that it held."
                 : "It may lack acknowledged writes, because a quorum of other members could commit without it.")
             + (unconfirmed == 0 ? "" : $" It includes {unconfirmed} of its log entries without proof of commit."));
-        using IReadView? records = _node.Find(map.Keeper) is null ? null : _node.OpenView(map.Keeper);
+        using IReadView? records = _node.Find(map.MapShard) is null ? null : _node.OpenView(map.MapShard);
         return Task.FromResult(new ClusterContents(_owner.Cluster.Value, [.. keyspaces])
         {
             Notes = [.. notes],
@@ -229,7 +229,7 @@ internal sealed class StoppedMemberSource : IBackupSource
             }.WithSettings(keyspace.Replicas, keyspace.QuotaBytes, found.Erasure).WithSites(found);
             header = header.WithLimits(keyspace.Limits ?? KeyspaceLimits.None).WithAutoSplit(found.AutoSplit);
             header = header.WithLabel(_node.Map.Placements?.LabelOf(found));
-            if (view is not null) { header = header.WithEpoch(ShardClock.EpochReached(view)); }
+            if (view is not null) { header = header.WithEpoch(ShardClock.ReadEpochTime(view)); }
             if (part.Shard != ShardId.First) { header = header.Named(keyspace.Name); }
             KvRefusal refusal = view is null ? KvRefusal.None : kind.Dumps.Describe(view, ref header);
             Invariant.Holds(refusal == KvRefusal.None, $"a full dump was refused: {refusal}");
@@ -285,7 +285,7 @@ internal sealed class StoppedMemberSource : IBackupSource
             return
             [
                 .. keyspace.AllShards
-                    .Where(shard => !keyspace.RoleOf(shard).IsFilling && Holds(keyspace, shard))
+                    .Where(shard => !keyspace.RoleOf(shard).IsCatchingUp && Holds(keyspace, shard))
                     .Select(static shard => new Part(shard, SlotRange.Part(0, 1), IsHeld: true)),
             ];
         }
@@ -294,7 +294,7 @@ internal sealed class StoppedMemberSource : IBackupSource
         foreach (ShardId shard in keyspace.AllShards.Where(shard => Holds(keyspace, shard)))
         {
             using IReadView view = _node.OpenView(shard);
-            SlotRange slots = _catalog.Find(keyspace.Machine)!.Slots?.SlotsOf(view) ?? keyspace.FirstSlotsOf(shard);
+            SlotRange slots = _catalog.Find(keyspace.Machine)!.Slots?.SlotsOf(view) ?? keyspace.InitialSlotsOf(shard);
             if (slots == default) { return [new(keyspace.Shard, default, IsHeld: true)]; }
             held.Add(new(shard, slots, IsHeld: true));
         }

@@ -233,7 +233,7 @@ internal sealed class LiveRestore
             DumpedSites = _plan.Sites.IsEmpty ? 0 : _plan.Groups.Length - 1,
             Source = _target.Source,
             Label = _target.Label,
-            AutoSplit = _plan.AutoSplit is { IsOn: true } policy
+            AutoSplit = _plan.AutoSplit is { IsEnabled: true } policy
                 ? new() { Bytes = policy.Bytes, BytesPerSecond = policy.BytesPerSecond }
                 : null,
             DataFragments = _plan.Erasure.Data,

@@ -56,7 +56,7 @@ internal sealed class RestoreRun(string directory, NodeConfig config, long skipp
             static (pair, seed) => WithHistory(seed, pair.Second.Plan));
         var random = new Prng(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)));
         IFileSystem files = new RealFileSystem(Path.GetFullPath(directory));
-        files = KeysFile.Open(files, EncryptionKeys)?.Unlock(files) ?? files;
+        files = KeysFile.Open(files, EncryptionKeys)?.WrapFileSystem(files) ?? files;
         seeds = seeds.Concat(
             keyspaces.Zip(others).SelectMany(one => VolumeSeeds.Of(one.First, one.Second.Plan, files)));
         seeds = seeds.Prepend(WithHistory(initial, main)).Select(Stoppable);
@@ -68,7 +68,7 @@ internal sealed class RestoreRun(string directory, NodeConfig config, long skipp
     private static ShardSeed WithHistory(ShardSeed seed, RestorePlan plan) => seed with
     {
         BeginsEpoch = !plan.ContinuesHistory,
-        EpochReached = plan.EpochReached,
+        EpochBeginsAfter = plan.EpochReached,
         LevelOf = plan.Kind.Dumps.LevelOf,
     };
 
@@ -82,7 +82,7 @@ internal sealed class RestoreRun(string directory, NodeConfig config, long skipp
     };
 
     // Each group of a keyspace is a shard.
-    private static ImmutableArray<Keyspace> Number(ImmutableArray<(string Name, RestorePlan Plan)> others, ImmutableArray<ReplicaPlace> voters)
+    private static ImmutableArray<Keyspace> Number(ImmutableArray<(string Name, RestorePlan Plan)> others, ImmutableArray<ReplicaLocation> voters)
     {
         KeyspaceList all = KeyspaceList.Empty;
         ImmutableArray<Keyspace>.Builder keyspaces = ImmutableArray.CreateBuilder<Keyspace>();
@@ -116,8 +116,8 @@ internal sealed class RestoreRun(string directory, NodeConfig config, long skipp
         KeyspaceSite Site(string region, int dump) =>
             new(new(keyspace.Shard.Value + (ulong)dump), region, keyspace.Voters)
             {
-                IsAdded = dump >= plan.Groups.Length,
-                IsFilling = dump >= plan.Groups.Length,
+                IsAddedLater = dump >= plan.Groups.Length,
+                IsCatchingUp = dump >= plan.Groups.Length,
             };
     }
 

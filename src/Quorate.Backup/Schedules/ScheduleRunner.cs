@@ -146,7 +146,7 @@ internal sealed class ScheduleRunner(
 
     private async Task<BackupManifest> WriteAsync(S3Folder location, string id, CancellationToken stop)
     {
-        using CancellationTokenSource claim = node.Time.Limit(_lease, stop);
+        using CancellationTokenSource claim = node.Time.CreateTimeout(_lease, stop);
         Task renewing = node.Supervisor.RunAsync(TaskName, () => RenewAsync(id, claim), claim.Token);
         try
         {

@@ -94,7 +94,7 @@ internal sealed class DirectoryBackupStore(string path) : IBackupStore
     }
 
     /// <inheritdoc/>
-    public string IdentityOf(string name) => FileName.IdOf(Path.Combine(path, name))?.ToString() ?? name;
+    public string IdentityOf(string name) => OpenFileIdentity.IdOf(Path.Combine(path, name))?.ToString() ?? name;
 
     /// <inheritdoc/>
     public bool CanLink(string id)

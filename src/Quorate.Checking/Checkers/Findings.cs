@@ -10,13 +10,13 @@ internal sealed class Findings(History history, CheckOptions options)
     private readonly List<Violation> _violations = [];
 
     /// <summary>The violations, in the order in which they were found.</summary>
-    public IReadOnlyList<Violation> All => _violations;
+    public IReadOnlyList<Violation> Violations => _violations;
 
     /// <summary>Records a violation, unless the rule already has one.</summary>
     /// <param name="rule">The rule's short name.</param>
-    /// <param name="sentence">What was observed and why it is illegal.</param>
+    /// <param name="message">What was observed and why it is illegal.</param>
     /// <param name="operations">The operations that show the violation, with their labels.</param>
-    public void Add(string rule, string sentence, params ReadOnlySpan<(HistoryOperation Operation, string Label)> operations)
+    public void Add(string rule, string message, params ReadOnlySpan<(HistoryOperation Operation, string Label)> operations)
     {
         if (_violations.Any(v => v.Rule == rule)) { return; }
         var bars = new List<DiagramBar>();
@@ -28,6 +28,6 @@ internal sealed class Findings(History history, CheckOptions options)
             bars.Add(DiagramBar.Of(operation, label));
         }
 
-        _violations.Add(new Violation(rule, $"{sentence}\n\n{TimeDiagram.Draw(bars, history.Faults, options.Width)}", shown));
+        _violations.Add(new Violation(rule, $"{message}\n\n{TimeDiagram.Draw(bars, history.Faults, options.Width)}", shown));
     }
 }

@@ -42,7 +42,7 @@ public interface IModel
     string Name { get; }
 
     /// <summary>The guarantee, in one sentence.</summary>
-    string About { get; }
+    string Description { get; }
 
     /// <summary>Checks a history against the guarantee, without modifying the history.</summary>
     /// <exception cref="HistoryException">An event is not valid for this model.</exception>

@@ -16,7 +16,7 @@ internal sealed class SetModel : IModel
 {
     public string Name => "set";
 
-    public string About =>
+    public string Description =>
         "A grow-only set is linearizable. No acknowledged add is lost, reads return only added values, "
         + "and a value that was read never disappears.";
 
@@ -27,17 +27,17 @@ internal sealed class SetModel : IModel
         {
             string key = operation.Key ?? "";
             if (!keys.TryGetValue(key, out SetHistory? set)) { keys.Add(key, set = new SetHistory(key)); }
-            set.Take(operation);
+            set.Record(operation);
         }
 
         return new Verdict
         {
             Model = Name,
             Operations = history.Operations.Count,
-            Unknown = history.Unknown,
+            UnknownCount = history.UnknownCount,
             Keys = keys.Count,
-            Figures = [Values.Count(keys.Values.Sum(set => set.Reads), "read"), Values.Count(keys.Values.Sum(set => set.Acknowledged), "acknowledged add")],
-            Violations = [.. keys.Values.SelectMany(set => set.Violations())],
+            Statistics = [Values.FormatCount(keys.Values.Sum(set => set.ReadCount), "read"), Values.FormatCount(keys.Values.Sum(set => set.AcknowledgedCount), "acknowledged add")],
+            Violations = [.. keys.Values.SelectMany(set => set.FindViolations())],
         };
     }
 }
@@ -45,38 +45,38 @@ internal sealed class SetModel : IModel
 /// <summary>The operations of one grow-only set.</summary>
 internal sealed class SetHistory
 {
-    private readonly string _name;
+    private readonly string _nameSuffix;
     private readonly Dictionary<string, Element> _elements = [];
     private readonly List<SetRead> _reads = [];
     private readonly Dictionary<(string Rule, string Message), Finding> _findings = [];
 
-    public SetHistory(string key) => _name = key.Length == 0 ? "" : $" of {key}";
+    public SetHistory(string key) => _nameSuffix = key.Length == 0 ? "" : $" of {key}";
 
     /// <summary>The number of answered reads.</summary>
-    public int Reads => _reads.Count;
+    public int ReadCount => _reads.Count;
 
     /// <summary>The number of acknowledged adds.</summary>
-    public int Acknowledged => _elements.Values.Count(e => e.Add is { Outcome: HistoryOutcome.Ok });
+    public int AcknowledgedCount => _elements.Values.Count(e => e.Add is { Outcome: HistoryOutcome.Ok });
 
-    public void Take(HistoryOperation operation)
+    public void Record(HistoryOperation operation)
     {
         switch (operation.Function)
         {
             case "add":
-                string value = Values.TextOf(operation.Invoke.Value)
+                string value = Values.CanonicalText(operation.Invoke.Value)
                     ?? throw new HistoryException(operation.Invoke.Line, "add has no \"value\"; it must name the value to be added.");
                 Element element = ElementOf(value);
                 if (element.Add is { } earlier)
                 {
                     throw new HistoryException(
                         operation.Invoke.Line,
-                        $"{value} is added a second time{Values.At(earlier.Invoke)}; give every add a value of its own, or a read does not tell which it saw.");
+                        $"{value} is added a second time{Values.LineSuffix(earlier.Invoke)}; give every add a value of its own, or a read does not tell which it saw.");
                 }
 
                 element.Add = operation;
                 break;
             case "read" when operation.Outcome == HistoryOutcome.Ok:
-                _reads.Add(new SetRead(operation, Seen(operation)));
+                _reads.Add(new SetRead(operation, Observed(operation)));
                 break;
             case "read":
                 break;
@@ -86,16 +86,16 @@ internal sealed class SetHistory
     }
 
     /// <summary>Checks the set and returns its violations.</summary>
-    public IEnumerable<Violation> Violations()
+    public IEnumerable<Violation> FindViolations()
     {
-        FindInvented();
-        FindLost();
-        FindForks();
+        CheckReadValues();
+        CheckLostAdds();
+        CheckInclusion();
         if (_findings.Count == 0) { CheckRealTime(); }
         return _findings.Select(f => f.Value.ToViolation(f.Key.Rule, f.Key.Message));
     }
 
-    private List<Element> Seen(HistoryOperation read)
+    private List<Element> Observed(HistoryOperation read)
     {
         JsonElement list = read.Completion!.Value;
         if (list.ValueKind != JsonValueKind.Array)
@@ -106,91 +106,92 @@ internal sealed class SetHistory
         var seen = new List<Element>(list.GetArrayLength());
         foreach (JsonElement item in list.EnumerateArray())
         {
-            seen.Add(ElementOf(Values.TextOf(item) ?? throw new HistoryException(read.Completion.Line, "null is no value of a set.")));
+            seen.Add(ElementOf(Values.CanonicalText(item) ?? throw new HistoryException(read.Completion.Line, "null is no value of a set.")));
         }
 
         return seen;
     }
 
-    private void FindInvented()
+    private void CheckReadValues()
     {
         foreach (SetRead read in _reads)
         {
-            foreach (Element element in read.Seen)
+            foreach (Element element in read.Observed)
             {
-                if (element.Mark == read)
+                if (element.LastSeenIn == read)
                 {
-                    Find("doubled value", $"A read of the set{_name} shows a value twice.", element, read.Operation);
+                    Report("doubled value", $"A read of the set{_nameSuffix} shows a value twice.", element,
+                        read.Operation);
                 }
                 else if (element.Add is null)
                 {
-                    Find(
-                        "invented value", $"A read of the set{_name} shows a value that no client added.",
+                    Report(
+                        "invented value", $"A read of the set{_nameSuffix} shows a value that no client added.",
                         element, read.Operation);
                 }
                 else if (element.Add.Outcome == HistoryOutcome.Failed)
                 {
-                    Find("refused value", $"A read of the set{_name} shows a value whose add was refused as without effect.", element, element.Add, read.Operation);
+                    Report("refused value", $"A read of the set{_nameSuffix} shows a value whose add was refused as without effect.", element, element.Add, read.Operation);
                 }
                 else if (element.Add.Invoked > read.Operation.Returned)
                 {
-                    Find(
+                    Report(
                         "value from the future",
-                        $"A read of the set{_name} shows a value before any client tried to add it.",
+                        $"A read of the set{_nameSuffix} shows a value before any client tried to add it.",
                         element, read.Operation, element.Add);
                 }
 
-                element.Mark = read;
+                element.LastSeenIn = read;
             }
         }
     }
 
     // A read must contain every add that was acknowledged before it began. Counting first keeps this linear if nothing
     // is lost.
-    private void FindLost()
+    private void CheckLostAdds()
     {
         Element[] acknowledged = [.. _elements.Values.Where(e => e.Add is { Outcome: HistoryOutcome.Ok }).OrderBy(e => e.Add!.Returned)];
         long[] returns = [.. acknowledged.Select(e => e.Add!.Returned)];
         HistoryOperation? last = _reads.MaxBy(read => read.Operation.Invoked)?.Operation;
         foreach (SetRead read in _reads.OrderByDescending(read => read.Operation.Invoked))
         {
-            int due = FirstNotBefore(returns, read.Operation.Invoked);
-            foreach (Element element in read.Seen) { element.Mark = read; }
-            if (due == read.Seen.Distinct().Count(e => e.Add is { Outcome: HistoryOutcome.Ok } add && add.Returned < read.Operation.Invoked)) { continue; }
-            foreach (Element element in acknowledged.AsSpan(0, due))
+            int requiredCount = LowerBound(returns, read.Operation.Invoked);
+            foreach (Element element in read.Observed) { element.LastSeenIn = read; }
+            if (requiredCount == read.Observed.Distinct().Count(e => e.Add is { Outcome: HistoryOutcome.Ok } add && add.Returned < read.Operation.Invoked)) { continue; }
+            foreach (Element element in acknowledged.AsSpan(0, requiredCount))
             {
-                if (element.Mark == read || element.IsLost) { continue; }
+                if (element.LastSeenIn == read || element.IsLost) { continue; }
                 element.IsLost = true;
                 bool isFinal = read.Operation == last;
-                Find(
+                Report(
                     isFinal ? "lost add" : "stale read",
                     isFinal
-                        ? $"An add to the set{_name} was acknowledged, and the last read, which began later, does not show it: the value is lost."
-                        : $"An add to the set{_name} was acknowledged, and a read that began later does not show it.",
+                        ? $"An add to the set{_nameSuffix} was acknowledged, and the last read, which began later, does not show it: the value is lost."
+                        : $"An add to the set{_nameSuffix} was acknowledged, and a read that began later does not show it.",
                     element, element.Add!, read.Operation);
             }
         }
     }
 
     // All reads are states of one growing set, so any two must be ordered by inclusion.
-    private void FindForks()
+    private void CheckInclusion()
     {
-        _reads.Sort((a, b) => a.Seen.Count != b.Seen.Count ? a.Seen.Count.CompareTo(b.Seen.Count) : a.Operation.Invoked.CompareTo(b.Operation.Invoked));
+        _reads.Sort((a, b) => a.Observed.Count != b.Observed.Count ? a.Observed.Count.CompareTo(b.Observed.Count) : a.Operation.Invoked.CompareTo(b.Operation.Invoked));
         SetRead? smaller = null;
         foreach (SetRead read in _reads)
         {
-            foreach (Element element in read.Seen) { element.Mark = read; }
-            if (smaller?.Seen.Find(e => e.Mark != read) is { } missing)
+            foreach (Element element in read.Observed) { element.LastSeenIn = read; }
+            if (smaller?.Observed.Find(e => e.LastSeenIn != read) is { } missing)
             {
                 if (smaller.Operation.Returned < read.Operation.Invoked)
                 {
-                    FindVanished(smaller, missing, read);
+                    ReportVanished(smaller, missing, read);
                 }
                 else
                 {
-                    Find(
+                    Report(
                         "forked reads",
-                        $"Two reads of the set{_name} each show a value that the other lacks: they did not see the same set grow.",
+                        $"Two reads of the set{_nameSuffix} each show a value that the other lacks: they did not see the same set grow.",
                         missing, smaller.Operation, read.Operation);
                 }
             }
@@ -208,9 +209,9 @@ internal sealed class SetHistory
         int size = -1;
         foreach (SetRead read in _reads)
         {
-            if (read.Seen.Count > size) { (rank, size) = (rank + 2, read.Seen.Count); }
+            if (read.Observed.Count > size) { (rank, size) = (rank + 2, read.Observed.Count); }
             ranked.Add((read.Operation, rank));
-            foreach (Element element in read.Seen.Where(e => e.Rank < 0))
+            foreach (Element element in read.Observed.Where(e => e.Rank < 0))
             {
                 element.Rank = rank - 1;
                 ranked.Add((element.Add!, element.Rank));
@@ -219,26 +220,27 @@ internal sealed class SetHistory
 
         ranked.AddRange(_elements.Values.Where(e => e.Rank < 0 && e.Add is { Outcome: HistoryOutcome.Ok }).Select(e => (e.Add!, rank + 1)));
         ranked.Sort((a, b) => a.Operation.Invoked.CompareTo(b.Operation.Invoked));
-        (HistoryOperation Operation, int Rank)[] ended = [.. ranked.OrderBy(r => r.Operation.Returned)];
-        (HistoryOperation Operation, int Rank) highest = (ended.Length > 0 ? ended[0].Operation : null!, int.MinValue);
+        (HistoryOperation Operation, int Rank)[] byReturn = [.. ranked.OrderBy(r => r.Operation.Returned)];
+        (HistoryOperation Operation, int Rank) highest =
+            (byReturn.Length > 0 ? byReturn[0].Operation : null!, int.MinValue);
         int next = 0;
-        foreach ((HistoryOperation operation, int own) in ranked)
+        foreach ((HistoryOperation operation, int ownRank) in ranked)
         {
-            for (; ended[next].Operation.Returned < operation.Invoked; next++)
+            for (; byReturn[next].Operation.Returned < operation.Invoked; next++)
             {
-                if (ended[next].Rank > highest.Rank) { highest = ended[next]; }
+                if (byReturn[next].Rank > highest.Rank) { highest = byReturn[next]; }
             }
 
-            if (highest.Rank <= own) { continue; }
+            if (highest.Rank <= ownRank) { continue; }
             if (_reads.Find(read => read.Operation == operation) is { } later && _reads.Find(read => read.Operation == highest.Operation) is { } earlier)
             {
-                FindVanished(earlier, earlier.Seen.Except(later.Seen).First(), later);
+                ReportVanished(earlier, earlier.Observed.Except(later.Observed).First(), later);
             }
             else
             {
-                Find(
+                Report(
                     "order turned round",
-                    $"Two operations on the set{_name} ran one after the other, but the reads show them in the opposite order.",
+                    $"Two operations on the set{_nameSuffix} ran one after the other, but the reads show them in the opposite order.",
                     null, highest.Operation, operation);
             }
 
@@ -246,12 +248,12 @@ internal sealed class SetHistory
         }
     }
 
-    private void FindVanished(SetRead earlier, Element missing, SetRead later) => Find(
+    private void ReportVanished(SetRead earlier, Element missing, SetRead later) => Report(
         "vanished value",
-        $"A read of the set{_name} shows a value that a later read does not show any more.",
+        $"A read of the set{_nameSuffix} shows a value that a later read does not show any more.",
         missing, earlier.Operation, later.Operation);
 
-    internal static int FirstNotBefore(long[] sorted, long time)
+    internal static int LowerBound(long[] sorted, long time)
     {
         int low = 0;
         int high = sorted.Length;
@@ -270,7 +272,7 @@ internal sealed class SetHistory
         return element;
     }
 
-    private void Find(string rule, string message, Element? element, params HistoryOperation[] operations)
+    private void Report(string rule, string message, Element? element, params HistoryOperation[] operations)
     {
         if (!_findings.TryGetValue((rule, message), out Finding? finding)) { _findings.Add((rule, message), finding = new Finding(operations)); }
         if (element is not null) { finding.Values.Add(element.Value); }
@@ -285,7 +287,7 @@ internal sealed class SetHistory
         public HistoryOperation? Add { get; set; }
 
         /// <summary>The most recently examined read that contains this value.</summary>
-        public SetRead? Mark { get; set; }
+        public SetRead? LastSeenIn { get; set; }
 
         public bool IsLost { get; set; }
 
@@ -293,21 +295,21 @@ internal sealed class SetHistory
         public int Rank { get; set; } = -1;
     }
 
-    private sealed record SetRead(HistoryOperation Operation, List<Element> Seen);
+    private sealed record SetRead(HistoryOperation Operation, List<Element> Observed);
 
     // All cases of one violation: the operations of the first case, and the values of every case.
     private sealed class Finding
     {
-        private readonly HistoryOperation[] _first;
+        private readonly HistoryOperation[] _operations;
 
-        public Finding(HistoryOperation[] first) => _first = first;
+        public Finding(HistoryOperation[] first) => _operations = first;
 
         public SortedSet<string> Values { get; } = new(StringComparer.Ordinal);
 
         public Violation ToViolation(string rule, string message)
         {
-            string values = Values.Count == 0 ? "" : $" {Checkers.Values.Count(Values.Count, "value")}: {Checkers.Values.List(Values)}.";
-            return new(rule, message + values, _first);
+            string values = Values.Count == 0 ? "" : $" {Checkers.Values.FormatCount(Values.Count, "value")}: {Checkers.Values.FormatList(Values)}.";
+            return new(rule, message + values, _operations);
         }
     }
 }

@@ -35,14 +35,15 @@ public static class TimeDiagram
         if (sorted.Length == 0) { return ""; }
         long first = sorted[0].From;
         long last = sorted.Max(bar => bar.To == long.MaxValue ? bar.From : bar.To);
-        HistoryEvent[] meanwhile = [.. faults.Where(f => f.Time >= first && f.Time <= last).OrderBy(f => f.Time)];
+        HistoryEvent[] concurrentFaults =
+            [.. faults.Where(f => f.Time >= first && f.Time <= last).OrderBy(f => f.Time)];
         var text = new StringBuilder();
-        if (sorted.Length <= 26) { Picture(text, sorted, meanwhile, width); }
-        Legend(text, sorted, meanwhile);
+        if (sorted.Length <= 26) { AppendBars(text, sorted, concurrentFaults, width); }
+        AppendLegend(text, sorted, concurrentFaults);
         return text.ToString();
     }
 
-    private static void Picture(StringBuilder text, DiagramBar[] bars, HistoryEvent[] faults, int width)
+    private static void AppendBars(StringBuilder text, DiagramBar[] bars, HistoryEvent[] faults, int width)
     {
         string[] rows = [.. bars.Select(bar => bar.Row).Distinct().OrderBy(row => row.Length).ThenBy(row => row, StringComparer.Ordinal)];
         int margin = rows.Max(row => row.Length) + 2;
@@ -51,7 +52,7 @@ public static class TimeDiagram
         for (int style = 0; style <= 2; style++)
         {
             labels = [.. bars.Select((bar, i) => Label(bar, i, style))];
-            columns = Columns(bars, labels, faults, gap: style == 2 ? 1 : 2);
+            columns = AssignColumns(bars, labels, faults, gap: style == 2 ? 1 : 2);
             if (margin + columns.Values.Max() + 6 <= width) { break; }
         }
 
@@ -89,7 +90,7 @@ public static class TimeDiagram
     }
 
     // Assigns a column to each distinct time, so that each bar is at least as long as its label.
-    private static SortedDictionary<long, int> Columns(DiagramBar[] bars, string[] labels, HistoryEvent[] faults, int gap)
+    private static SortedDictionary<long, int> AssignColumns(DiagramBar[] bars, string[] labels, HistoryEvent[] faults, int gap)
     {
         var times = new SortedSet<long>(bars.Select(bar => bar.From));
         times.UnionWith(bars.Where(bar => bar.To != long.MaxValue).Select(bar => bar.To));
@@ -114,7 +115,7 @@ public static class TimeDiagram
         return columns;
     }
 
-    private static void Legend(StringBuilder text, DiagramBar[] bars, HistoryEvent[] faults)
+    private static void AppendLegend(StringBuilder text, DiagramBar[] bars, HistoryEvent[] faults)
     {
         text.AppendLine();
         for (int i = 0; i < bars.Length; i++)
@@ -128,7 +129,7 @@ public static class TimeDiagram
 
         foreach (HistoryEvent fault in faults.Take(MaxFaults))
         {
-            text.AppendLine(CultureInfo.InvariantCulture, $"  ^  {fault.Function} {Values.TextOf(fault.Value)}  ({fault.Time} us)");
+            text.AppendLine(CultureInfo.InvariantCulture, $"  ^  {fault.Function} {Values.CanonicalText(fault.Value)}  ({fault.Time} us)");
         }
 
         if (faults.Length > MaxFaults) { text.AppendLine(CultureInfo.InvariantCulture, $"  and {faults.Length - MaxFaults} more faults"); }

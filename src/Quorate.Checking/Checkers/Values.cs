@@ -14,7 +14,7 @@ internal static class Values
     /// Other values keep their JSON text.
     /// </summary>
     /// <returns>Null for a null or missing value.</returns>
-    public static string? TextOf(JsonElement value) => value.ValueKind switch
+    public static string? CanonicalText(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Undefined or JsonValueKind.Null => null,
         JsonValueKind.String => $"\"{value.GetString()}\"",
@@ -22,13 +22,13 @@ internal static class Values
     };
 
     /// <summary>A count and its noun: "1 add", "1,234 adds".</summary>
-    public static string Count(int count, string noun) =>
+    public static string FormatCount(int count, string noun) =>
         string.Create(CultureInfo.InvariantCulture, $"{count:N0} {noun}{(count == 1 ? "" : "s")}");
 
     /// <summary>The first few of a list: "3, 7, 9 and 12 more".</summary>
-    public static string List(IReadOnlyCollection<string> items, int shown = 10) =>
-        string.Join(", ", items.Take(shown)) + (items.Count > shown ? $" and {items.Count - shown} more" : "");
+    public static string FormatList(IReadOnlyCollection<string> items, int maxItems = 10) =>
+        string.Join(", ", items.Take(maxItems)) + (items.Count > maxItems ? $" and {items.Count - maxItems} more" : "");
 
     /// <summary>Formats an event's line number. Empty for an event created in memory.</summary>
-    public static string At(HistoryEvent e) => e.Line > 0 ? $" (line {e.Line})" : "";
+    public static string LineSuffix(HistoryEvent e) => e.Line > 0 ? $" (line {e.Line})" : "";
 }

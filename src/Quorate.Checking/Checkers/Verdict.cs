@@ -37,7 +37,7 @@ public sealed record Verdict
     public required int Operations { get; init; }
 
     /// <summary>The number of operations with an unknown outcome.</summary>
-    public required int Unknown { get; init; }
+    public required int UnknownCount { get; init; }
 
     /// <summary>The number of distinct objects, such as registers, lists, locks or partitions.</summary>
     public required int Keys { get; init; }
@@ -49,7 +49,7 @@ public sealed record Verdict
     public string? Undecided { get; init; }
 
     /// <summary>Model-specific statistics, each a number and its unit, such as "3 committed transactions".</summary>
-    public IReadOnlyList<string> Figures { get; init; } = [];
+    public IReadOnlyList<string> Statistics { get; init; } = [];
 
     /// <summary>The outcome.</summary>
     public VerdictKind Kind => Violations.Count > 0 ? VerdictKind.Violated : Undecided is not null ? VerdictKind.Undecided : VerdictKind.Legal;
@@ -60,7 +60,7 @@ public sealed record Verdict
     /// <summary>One line with the outcome and the figures.</summary>
     public string Summary => string.Create(
         CultureInfo.InvariantCulture,
-        $"{Outcome}: {string.Join(", ", [Values.Count(Operations, "operation"), Values.Count(Keys, "key"), $"{Unknown:N0} unknown", .. Figures])}; {Model}");
+        $"{Outcome}: {string.Join(", ", [Values.FormatCount(Operations, "operation"), Values.FormatCount(Keys, "key"), $"{UnknownCount:N0} unknown", .. Statistics])}; {Model}");
 
     private string Outcome => Kind switch
     {
@@ -79,7 +79,7 @@ public sealed record Verdict
 
     /// <summary>Throws unless the history is legal.</summary>
     /// <exception cref="CheckFailedException">It is violated or undecided; the message is the explanation.</exception>
-    public void MustBeLegal()
+    public void ThrowIfNotLegal()
     {
         if (!IsLegal) { throw new CheckFailedException(Explanation); }
     }

@@ -58,7 +58,7 @@ public readonly record struct SimIo(long Number, SimIoKind Kind, string Path, in
 
 /// <summary>
 /// A simulated power failure. All file system calls then fail until <see cref="SimDisk.Crash()"/> or
-/// <see cref="SimDisk.Exit"/> restarts the disk. Product code must never catch it.
+/// <see cref="SimDisk.ExitProcess"/> restarts the disk. Product code must never catch it.
 /// </summary>
 public sealed class SimCrashException(string message) : Exception(message);
 
@@ -97,7 +97,7 @@ public sealed record SimCrash(int KeepPercent, int TearPercent, int KeepNamePerc
 // crash may keep or lose them. Each counted file system call is an I/O event, which can be made to fail.
 public sealed partial class SimDisk
 {
-    private bool _down;
+    private bool _isPoweredOff;
     private bool _isInspecting;
 
     /// <summary>The number of I/O events so far, including reads.</summary>
@@ -125,10 +125,10 @@ public sealed partial class SimDisk
     /// Suspends event counting and fault injection until the result is disposed, so that a checker can read the disk.
     /// Calls must not nest.
     /// </summary>
-    public IDisposable Aside() => new InspectionScope(this);
+    public IDisposable SuspendFaults() => new InspectionScope(this);
 
     /// <summary>The number of events that an injected fault or the quota has failed.</summary>
-    public int Refusals { get; private set; }
+    public int InjectedFailures { get; private set; }
 
     /// <summary>The maximum total size of all files. Writes beyond it fail with <see cref="DiskFault.Full"/>.</summary>
     public long QuotaBytes { get; set; } = long.MaxValue;
@@ -147,7 +147,7 @@ public sealed partial class SimDisk
     /// <summary>
     /// If true, the disk acknowledges syncs without performing them. Call <see cref="WriteBack"/> to make data durable.
     /// </summary>
-    public bool OnlySaysThatItSyncs { get; set; }
+    public bool IgnoresSyncs { get; set; }
 
     /// <summary>Makes all writes so far durable. It is not an I/O event.</summary>
     public void WriteBack()
@@ -167,13 +167,13 @@ public sealed partial class SimDisk
     /// <summary>
     /// Simulates a process exit without a reboot. Open handles become invalid, and pending state stays pending.
     /// </summary>
-    public void Exit()
+    public void ExitProcess()
     {
         lock (_lock)
         {
             Incarnation++;
-            _open.Clear();
-            _down = false;
+            _openFiles.Clear();
+            _isPoweredOff = false;
             CrashAtChange = null;
             FailAtEvent = null;
         }
@@ -183,7 +183,7 @@ public sealed partial class SimDisk
     /// Stops injecting faults: clears <see cref="Fault"/>, <see cref="FailAtEvent"/>, <see cref="CrashAtChange"/> and
     /// the quota. Lost or corrupt data is not repaired.
     /// </summary>
-    public void Mend()
+    public void ClearFaults()
     {
         lock (_lock)
         {
@@ -211,7 +211,7 @@ public sealed partial class SimDisk
             var report = new SimCrashReport { LostNames = _pendingNames.Count };
             _pendingNames.Clear();
             Visit(_root, [], file => report = file.Crash(random, outcome, report), directory => directory.ForgetPending());
-            Exit();
+            ExitProcess();
             return report;
         }
     }
@@ -252,15 +252,15 @@ public sealed partial class SimDisk
             file.Write(0, bytes);
             file.Sync();
             SimDirectoryNode directory = _root;
-            string[] parts = Parts(path);
+            string[] parts = SplitPath(path);
             foreach (string part in parts[..^1])
             {
-                if (!directory.Now.TryGetValue(part, out Inode? next)) { directory.Now[part] = next = new SimDirectoryNode(); }
+                if (!directory.Current.TryGetValue(part, out Inode? next)) { directory.Current[part] = next = new SimDirectoryNode(); }
                 directory.Durable[part] = next;
                 directory = (SimDirectoryNode)next;
             }
 
-            directory.Now[parts[^1]] = file;
+            directory.Current[parts[^1]] = file;
             directory.Durable[parts[^1]] = file;
         }
     }
@@ -272,7 +272,7 @@ public sealed partial class SimDisk
     /// <param name="bit">Eight times the byte's offset, plus 0 to 7 from the lowest bit.</param>
     public void FlipBit(string path, long bit)
     {
-        lock (_lock) { FileAt(path).Flip(bit); }
+        lock (_lock) { FileAt(path).FlipBit(bit); }
     }
 
     /// <summary>Flips one bit in the page cache only. Readers see it until they drop the cached range.</summary>
@@ -289,9 +289,9 @@ public sealed partial class SimDisk
         lock (_lock)
         {
             _pendingNames.Clear();
-            _root.Now.Clear();
+            _root.Current.Clear();
             _root.Durable.Clear();
-            _open.Clear();
+            _openFiles.Clear();
             Incarnation++;
         }
     }
@@ -303,7 +303,7 @@ public sealed partial class SimDisk
         lock (_lock)
         {
             Erase();
-            foreach ((string name, Inode node) in copy.Now) { _root.Now.Add(name, node); }
+            foreach ((string name, Inode node) in copy.Current) { _root.Current.Add(name, node); }
             foreach ((string name, Inode node) in copy.Durable) { _root.Durable.Add(name, node); }
         }
     }
@@ -335,12 +335,12 @@ public sealed partial class SimDisk
             Walk("", _root);
             return paths;
 
-            void Walk(string above, SimDirectoryNode directory)
+            void Walk(string prefix, SimDirectoryNode directory)
             {
-                foreach ((string name, Inode node) in directory.Now)
+                foreach ((string name, Inode node) in directory.Current)
                 {
-                    if (node is SimDirectoryNode below) { Walk($"{above}{name}/", below); }
-                    else { paths.Add(above + name); }
+                    if (node is SimDirectoryNode child) { Walk($"{prefix}{name}/", child); }
+                    else { paths.Add(prefix + name); }
                 }
             }
         }
@@ -358,43 +358,43 @@ public sealed partial class SimDisk
 
         var directory = (SimDirectoryNode)node;
         onDirectory?.Invoke(directory);
-        foreach (Inode child in directory.Now.Values) { Visit(child, seen, onFile, onDirectory); }
+        foreach (Inode child in directory.Current.Values) { Visit(child, seen, onFile, onDirectory); }
     }
 
     private SimFileNode FileAt(string path) =>
-        Find(path) as SimFileNode ?? throw Refused(DiskFault.NotFound, "open", path);
+        Find(path) as SimFileNode ?? throw DiskError(DiskFault.NotFound, "open", path);
 
-    private void FailIfDown()
+    private void FailIfPoweredOff()
     {
-        if (_down) { throw new SimCrashException("the power is out"); }
+        if (_isPoweredOff) { throw new SimCrashException("the power is out"); }
     }
 
     // Counts the event and throws any injected fault. Returns true if the power fails during this event. The caller
     // then updates the pending state and calls CrashIf.
-    private bool Begin(SimIoKind kind, string operation, string path, int bytes)
+    private bool BeginIo(SimIoKind kind, string operation, string path, int bytes)
     {
-        FailIfDown();
+        FailIfPoweredOff();
         if (_isInspecting) { return false; }
         Events++;
         var io = new SimIo(Events, kind, path, bytes);
         if (io.IsChange) { Changes++; }
         FailIfScanned(kind, operation, path);
         DiskFault? fault = FailAtEvent == Events ? DiskFault.Failed : Fault?.Invoke(io);
-        return fault is { } refusal
-            ? throw Injected(refusal, operation, path)
+        return fault is { } injected
+            ? throw InjectFailure(injected, operation, path)
             : io.IsChange && Changes == CrashAtChange;
     }
 
-    private DiskException Injected(DiskFault fault, string operation, string path)
+    private DiskException InjectFailure(DiskFault fault, string operation, string path)
     {
-        Refusals++;
-        return Refused(fault, operation, path);
+        InjectedFailures++;
+        return DiskError(fault, operation, path);
     }
 
     private void CrashIf(bool crash)
     {
         if (!crash) { return; }
-        _down = true;
+        _isPoweredOff = true;
         throw new SimCrashException($"power cut in change {Changes}");
     }
 
@@ -415,10 +415,10 @@ public sealed partial class SimDisk
     {
         if (QuotaBytes == long.MaxValue) { return; }
         long growth = Math.Max(0, offset + bytes.Length - file.Node.Length);
-        long room = QuotaBytes - UsedBytes();
-        if (growth <= room) { return; }
-        long fits = Math.Clamp(bytes.Length - growth + room, 0, bytes.Length);
+        long freeBytes = QuotaBytes - UsedBytes();
+        if (growth <= freeBytes) { return; }
+        long fits = Math.Clamp(bytes.Length - growth + freeBytes, 0, bytes.Length);
         file.Node.Write(offset, bytes[..(int)fits]);
-        throw Injected(DiskFault.Full, "write", file.Path);
+        throw InjectFailure(DiskFault.Full, "write", file.Path);
     }
 }

@@ -6,24 +6,25 @@ namespace Quorate.Checking.Disk;
 // faults, and a node must tolerate them.
 public sealed partial class SimDisk
 {
-    private const int CallsPerScan = 200;
+    private const int CallsPerScanFailure = 200;
 
     /// <summary>
     /// True to behave like Windows: a directory cannot be renamed while a file below it is open, and
-    /// <see cref="IFile.ForgetCached"/> does nothing.
+    /// <see cref="IFile.DropPageCache"/> does nothing.
     /// </summary>
     public bool HasWindowsRules { get; init; }
 
     /// <summary>
     /// If set, this generator makes one in 200 opens, renames and deletions fail, as if a virus scanner held the file.
     /// </summary>
-    internal Prng? Scanner { get; set; }
+    internal Prng? VirusScanner { get; set; }
 
     private void FailIfScanned(SimIoKind kind, string operation, string path)
     {
-        if (kind is SimIoKind.Open or SimIoKind.Rename or SimIoKind.Delete && Scanner?.Chance(1, CallsPerScan) == true)
+        if (kind is SimIoKind.Open or SimIoKind.Rename or SimIoKind.Delete
+            && VirusScanner?.Chance(1, CallsPerScanFailure) == true)
         {
-            throw Refused(DiskFault.InUse, operation, path, "another program has it open");
+            throw DiskError(DiskFault.InUse, operation, path, "another program has it open");
         }
     }
 
@@ -32,12 +33,12 @@ public sealed partial class SimDisk
         if (!HasWindowsRules || node is not SimDirectoryNode) { return; }
 
         // A file counts if it was opened by a name in this directory, and is still there.
-        SimFile[] opened = [.. _open.Where(file => file.Path.StartsWith(path + "/", StringComparison.Ordinal))];
-        Visit(node, [], below =>
+        SimFile[] opened = [.. _openFiles.Where(file => file.Path.StartsWith(path + "/", StringComparison.Ordinal))];
+        Visit(node, [], descendant =>
         {
-            if (Array.Find(opened, file => file.Node == below) is { } open)
+            if (Array.Find(opened, file => file.Node == descendant) is { } open)
             {
-                throw Refused(DiskFault.InUse, "rename", path, $"{open.Path} is open");
+                throw DiskError(DiskFault.InUse, "rename", path, $"{open.Path} is open");
             }
         });
     }

@@ -17,7 +17,7 @@ public sealed partial class SimDisk : IFileSystem
     private readonly Lock _lock = new();
     private readonly SimDirectoryNode _root;
     private readonly List<NameChange> _pendingNames = [];
-    private readonly List<SimFile> _open = [];
+    private readonly List<SimFile> _openFiles = [];
 
     /// <summary>An empty disk without faults.</summary>
     public SimDisk()
@@ -39,7 +39,7 @@ public sealed partial class SimDisk : IFileSystem
     /// <summary>Paths of the files that are open, as they were opened.</summary>
     public IReadOnlyList<string> OpenFiles
     {
-        get { lock (_lock) { return [.. _open.Select(static file => file.Path)]; } }
+        get { lock (_lock) { return [.. _openFiles.Select(static file => file.Path)]; } }
     }
 
     /// <inheritdoc/>
@@ -47,22 +47,22 @@ public sealed partial class SimDisk : IFileSystem
     {
         lock (_lock)
         {
-            bool crash = Begin(mode == OpenMode.Create ? SimIoKind.Create : SimIoKind.Open, "open", path, 0);
-            (SimDirectoryNode directory, string name) = Slot("open", path);
-            Inode? found = directory.Now.GetValueOrDefault(name);
+            bool crash = BeginIo(mode == OpenMode.Create ? SimIoKind.Create : SimIoKind.Open, "open", path, 0);
+            (SimDirectoryNode directory, string name) = ResolveParent("open", path);
+            Inode? found = directory.Current.GetValueOrDefault(name);
             if (mode == OpenMode.Create)
             {
-                if (found is not null) { throw Refused(DiskFault.Exists, "open", path); }
+                if (found is not null) { throw DiskError(DiskFault.Exists, "open", path); }
                 found = new SimFileNode();
-                Change(new NameChange(null, "", directory, name, found));
+                ApplyPending(new NameChange(null, "", directory, name, found));
                 CrashIf(crash);
             }
 
             return found switch
             {
-                SimFileNode file => Opened(new SimFile(this, file, path, mode != OpenMode.Read)),
-                null => throw Refused(DiskFault.NotFound, "open", path),
-                _ => throw Refused(DiskFault.Failed, "open", path, "it is a directory"),
+                SimFileNode file => TrackOpen(new SimFile(this, file, path, mode != OpenMode.Read)),
+                null => throw DiskError(DiskFault.NotFound, "open", path),
+                _ => throw DiskError(DiskFault.Failed, "open", path, "it is a directory"),
             };
         }
     }
@@ -72,7 +72,7 @@ public sealed partial class SimDisk : IFileSystem
     {
         lock (_lock)
         {
-            FailIfDown();
+            FailIfPoweredOff();
             return Find(path) is not null;
         }
     }
@@ -82,8 +82,8 @@ public sealed partial class SimDisk : IFileSystem
     {
         lock (_lock)
         {
-            Begin(SimIoKind.List, "list", directory, 0);
-            return [.. Directory("list", directory).Now.Keys];
+            BeginIo(SimIoKind.List, "list", directory, 0);
+            return [.. Directory("list", directory).Current.Keys];
         }
     }
 
@@ -92,20 +92,21 @@ public sealed partial class SimDisk : IFileSystem
     {
         lock (_lock)
         {
-            FailIfDown();
+            FailIfPoweredOff();
             SimDirectoryNode directory = _root;
-            foreach (string name in Parts(path))
+            foreach (string name in SplitPath(path))
             {
-                Inode? next = directory.Now.GetValueOrDefault(name);
+                Inode? next = directory.Current.GetValueOrDefault(name);
                 if (next is null)
                 {
-                    bool crash = Begin(SimIoKind.CreateDirectory, "create", path, 0);
+                    bool crash = BeginIo(SimIoKind.CreateDirectory, "create", path, 0);
                     next = new SimDirectoryNode();
-                    Change(new NameChange(null, "", directory, name, next));
+                    ApplyPending(new NameChange(null, "", directory, name, next));
                     CrashIf(crash);
                 }
 
-                directory = next as SimDirectoryNode ?? throw Refused(DiskFault.Exists, "create", path, "it is a file");
+                directory =
+                    next as SimDirectoryNode ?? throw DiskError(DiskFault.Exists, "create", path, "it is a file");
             }
         }
     }
@@ -115,7 +116,7 @@ public sealed partial class SimDisk : IFileSystem
     {
         lock (_lock)
         {
-            FailIfDown();
+            FailIfPoweredOff();
             if (Find(path) is SimDirectoryNode directory)
             {
                 Invariant.Holds(directory != _root, $"the root cannot be deleted");
@@ -129,12 +130,12 @@ public sealed partial class SimDisk : IFileSystem
     {
         lock (_lock)
         {
-            bool crash = Begin(SimIoKind.Delete, "delete", path, 0);
-            (SimDirectoryNode directory, string name) = Slot("delete", path);
-            if (!directory.Now.TryGetValue(name, out Inode? node)) { throw Refused(DiskFault.NotFound, "delete", path); }
-            if (node is not SimFileNode) { throw Refused(DiskFault.Failed, "delete", path, "it is a directory"); }
+            bool crash = BeginIo(SimIoKind.Delete, "delete", path, 0);
+            (SimDirectoryNode directory, string name) = ResolveParent("delete", path);
+            if (!directory.Current.TryGetValue(name, out Inode? node)) { throw DiskError(DiskFault.NotFound, "delete", path); }
+            if (node is not SimFileNode) { throw DiskError(DiskFault.Failed, "delete", path, "it is a directory"); }
             Unlinking?.Invoke(path);
-            Change(new NameChange(directory, name, null, "", node));
+            ApplyPending(new NameChange(directory, name, null, "", node));
             CrashIf(crash);
         }
     }
@@ -144,20 +145,20 @@ public sealed partial class SimDisk : IFileSystem
     {
         lock (_lock)
         {
-            bool crash = Begin(SimIoKind.Rename, "rename", from, 0);
-            (SimDirectoryNode fromDirectory, string fromName) = Slot("rename", from);
-            (SimDirectoryNode toDirectory, string toName) = Slot("rename", to);
-            Inode node = fromDirectory.Now.GetValueOrDefault(fromName) ?? throw Refused(DiskFault.NotFound, "rename", from);
-            Inode? replaced = toDirectory.Now.GetValueOrDefault(toName);
+            bool crash = BeginIo(SimIoKind.Rename, "rename", from, 0);
+            (SimDirectoryNode fromDirectory, string fromName) = ResolveParent("rename", from);
+            (SimDirectoryNode toDirectory, string toName) = ResolveParent("rename", to);
+            Inode node = fromDirectory.Current.GetValueOrDefault(fromName) ?? throw DiskError(DiskFault.NotFound, "rename", from);
+            Inode? replaced = toDirectory.Current.GetValueOrDefault(toName);
             if (replaced == node) { return; }
             if (replaced is not null && (node is not SimFileNode || replaced is not SimFileNode))
             {
-                throw Refused(DiskFault.Exists, "rename", to);
+                throw DiskError(DiskFault.Exists, "rename", to);
             }
 
             FailIfOpenBelow(node, from);
             Renaming?.Invoke(from, to);
-            Change(new NameChange(fromDirectory, fromName, toDirectory, toName, node));
+            ApplyPending(new NameChange(fromDirectory, fromName, toDirectory, toName, node));
             CrashIf(crash);
         }
     }
@@ -167,12 +168,12 @@ public sealed partial class SimDisk : IFileSystem
     {
         lock (_lock)
         {
-            bool crash = Begin(SimIoKind.Link, "link", added, 0);
+            bool crash = BeginIo(SimIoKind.Link, "link", added, 0);
             Inode? node = Find(existing);
-            (SimDirectoryNode directory, string name) = Slot("link", added);
-            if (node is not SimFileNode) { throw Refused(DiskFault.NotFound, "link", existing); }
-            if (directory.Now.ContainsKey(name)) { throw Refused(DiskFault.Exists, "link", added); }
-            Change(new NameChange(null, "", directory, name, node));
+            (SimDirectoryNode directory, string name) = ResolveParent("link", added);
+            if (node is not SimFileNode) { throw DiskError(DiskFault.NotFound, "link", existing); }
+            if (directory.Current.ContainsKey(name)) { throw DiskError(DiskFault.Exists, "link", added); }
+            ApplyPending(new NameChange(null, "", directory, name, node));
             CrashIf(crash);
         }
     }
@@ -182,10 +183,10 @@ public sealed partial class SimDisk : IFileSystem
     {
         lock (_lock)
         {
-            bool crash = Begin(SimIoKind.SyncDirectory, "sync", directory, 0);
+            bool crash = BeginIo(SimIoKind.SyncDirectory, "sync", directory, 0);
             SimDirectoryNode synced = Directory("sync", directory);
             CrashIf(crash);
-            if (!OnlySaysThatItSyncs) { NameChange.Commit(_pendingNames, change => change.From == synced || change.To == synced); }
+            if (!IgnoresSyncs) { NameChange.Commit(_pendingNames, change => change.From == synced || change.To == synced); }
         }
     }
 
@@ -197,32 +198,36 @@ public sealed partial class SimDisk : IFileSystem
         lock (_lock)
         {
             Inode? node = _root;
-            foreach (string name in Parts(path)) { node = (node as SimDirectoryNode)?.Durable.GetValueOrDefault(name); }
+            foreach (string name in SplitPath(path))
+            {
+                node = (node as SimDirectoryNode)?.Durable.GetValueOrDefault(name);
+            }
+
             return Find(path) is null ? null : (node as SimFileNode)?.ReadSynced();
         }
     }
 
     /// <summary>Removes a file from both the durable and the pending state. It is not an I/O event.</summary>
-    internal void Lose(string path)
+    internal void LoseFile(string path)
     {
         lock (_lock)
         {
-            (SimDirectoryNode directory, string name) = Slot("lose", path);
-            directory.Now.Remove(name);
+            (SimDirectoryNode directory, string name) = ResolveParent("lose", path);
+            directory.Current.Remove(name);
             directory.Durable.Remove(name);
         }
     }
 
-    internal void Closed(SimFile file)
+    internal void OnClosed(SimFile file)
     {
-        lock (_lock) { _open.Remove(file); }
+        lock (_lock) { _openFiles.Remove(file); }
     }
 
     internal int Read(SimFile file, long offset, Span<byte> buffer)
     {
         lock (_lock)
         {
-            Begin(SimIoKind.Read, "read", file.Path, buffer.Length);
+            BeginIo(SimIoKind.Read, "read", file.Path, buffer.Length);
             return file.Node.Read(offset, buffer);
         }
     }
@@ -242,7 +247,7 @@ public sealed partial class SimDisk : IFileSystem
             bool crash;
             try
             {
-                crash = Begin(SimIoKind.Write, "write", file.Path, bytes.Length);
+                crash = BeginIo(SimIoKind.Write, "write", file.Path, bytes.Length);
             }
             catch (DiskException)
             {
@@ -262,10 +267,10 @@ public sealed partial class SimDisk : IFileSystem
         lock (_lock)
         {
             RequireWritable(file, "write");
-            bool crash = Begin(SimIoKind.SetLength, "write", file.Path, 0);
+            bool crash = BeginIo(SimIoKind.SetLength, "write", file.Path, 0);
             if (QuotaBytes != long.MaxValue && UsedBytes() + length - file.Node.Length > QuotaBytes)
             {
-                throw Injected(DiskFault.Full, "write", file.Path);
+                throw InjectFailure(DiskFault.Full, "write", file.Path);
             }
 
 
@@ -281,7 +286,7 @@ public sealed partial class SimDisk : IFileSystem
             bool crash;
             try
             {
-                crash = Begin(SimIoKind.Sync, "sync", file.Path, 0);
+                crash = BeginIo(SimIoKind.Sync, "sync", file.Path, 0);
             }
             catch (DiskException)
             {
@@ -292,7 +297,7 @@ public sealed partial class SimDisk : IFileSystem
             }
 
             CrashIf(crash);
-            if (!OnlySaysThatItSyncs) { file.Node.Sync(); }
+            if (!IgnoresSyncs) { file.Node.Sync(); }
         }
     }
 
@@ -300,46 +305,46 @@ public sealed partial class SimDisk : IFileSystem
     {
         lock (_lock)
         {
-            FailIfDown();
+            FailIfPoweredOff();
             return file.Node.Length;
         }
     }
 
-    private SimFile Opened(SimFile file)
+    private SimFile TrackOpen(SimFile file)
     {
-        _open.Add(file);
+        _openFiles.Add(file);
         return file;
     }
 
-    private static string[] Parts(string path)
+    private static string[] SplitPath(string path)
     {
         string[] parts = path.Split('/', StringSplitOptions.RemoveEmptyEntries);
         return parts.Contains(".") ? [.. parts.Where(static part => part != ".")] : parts;
     }
 
-    private static DiskException Refused(DiskFault fault, string operation, string path, string? detail = null) =>
+    private static DiskException DiskError(DiskFault fault, string operation, string path, string? detail = null) =>
         new(fault, operation, path, detail ?? $"simulated {fault}");
 
     private static void RequireWritable(SimFile file, string operation)
     {
-        if (!file.Writable) { throw Refused(DiskFault.Failed, operation, file.Path, "it was opened for reading"); }
+        if (!file.Writable) { throw DiskError(DiskFault.Failed, operation, file.Path, "it was opened for reading"); }
     }
 
     // Makes a directory change visible. It stays pending until the directory is synced.
-    private void Change(NameChange change)
+    private void ApplyPending(NameChange change)
     {
-        change.ApplyTo(static directory => directory.Now);
+        change.ApplyTo(static directory => directory.Current);
         _pendingNames.Add(change);
     }
 
-    private Inode? Find(string path) => Find(Parts(path));
+    private Inode? Find(string path) => Find(SplitPath(path));
 
     private Inode? Find(ReadOnlySpan<string> names)
     {
         Inode? node = _root;
         foreach (string name in names)
         {
-            node = (node as SimDirectoryNode)?.Now.GetValueOrDefault(name);
+            node = (node as SimDirectoryNode)?.Current.GetValueOrDefault(name);
             if (node is null) { return null; }
         }
 
@@ -347,28 +352,28 @@ public sealed partial class SimDisk : IFileSystem
     }
 
     private SimDirectoryNode Directory(string operation, string path) =>
-        Find(path) as SimDirectoryNode ?? throw Refused(DiskFault.NotFound, operation, path);
+        Find(path) as SimDirectoryNode ?? throw DiskError(DiskFault.NotFound, operation, path);
 
     // The directory that holds the last part of a path, and that part.
-    private (SimDirectoryNode Directory, string Name) Slot(string operation, string path)
+    private (SimDirectoryNode Directory, string Name) ResolveParent(string operation, string path)
     {
-        string[] parts = Parts(path);
+        string[] parts = SplitPath(path);
         Invariant.Holds(parts.Length > 0, $"{operation} of the root");
-        return (Find(parts.AsSpan(..^1)) as SimDirectoryNode ?? throw Refused(DiskFault.NotFound, operation, path), parts[^1]);
+        return (Find(parts.AsSpan(..^1)) as SimDirectoryNode ?? throw DiskError(DiskFault.NotFound, operation, path), parts[^1]);
     }
 
     private void DeleteTree(string path, SimDirectoryNode directory)
     {
-        foreach ((string name, Inode node) in directory.Now.ToArray())
+        foreach ((string name, Inode node) in directory.Current.ToArray())
         {
-            string below = $"{path}/{name}";
-            if (node is SimDirectoryNode child) { DeleteTree(below, child); }
-            else { Delete(below); }
+            string childPath = $"{path}/{name}";
+            if (node is SimDirectoryNode child) { DeleteTree(childPath, child); }
+            else { Delete(childPath); }
         }
 
-        bool crash = Begin(SimIoKind.DeleteDirectory, "delete", path, 0);
-        (SimDirectoryNode above, string own) = Slot("delete", path);
-        Change(new NameChange(above, own, null, "", directory));
+        bool crash = BeginIo(SimIoKind.DeleteDirectory, "delete", path, 0);
+        (SimDirectoryNode parent, string entryName) = ResolveParent("delete", path);
+        ApplyPending(new NameChange(parent, entryName, null, "", directory));
         CrashIf(crash);
     }
 }

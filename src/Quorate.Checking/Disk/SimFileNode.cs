@@ -16,7 +16,7 @@ internal sealed class SimFileNode : Inode
     private const int SectorBytes = 512;
 
     private readonly SortedDictionary<int, byte> _pending = []; // Page number -> one bit for each of its eight sectors.
-    private List<byte[]?> _now = [];
+    private List<byte[]?> _current = [];
     private List<byte[]?> _durable = [];
     private long _durableLength;
 
@@ -29,18 +29,21 @@ internal sealed class SimFileNode : Inode
         int count = (int)Math.Clamp(Length - offset, 0, buffer.Length);
         for (int done = 0; done < count;)
         {
-            int at = (int)((offset + done) % PageBytes);
-            int part = Math.Min(PageBytes - at, count - done);
-            Span<byte> target = buffer.Slice(done, part);
-            if (PageOf(_now, (int)((offset + done) / PageBytes)) is { } page) { page.AsSpan(at, part).CopyTo(target); }
+            int position = (int)((offset + done) % PageBytes);
+            int chunkSize = Math.Min(PageBytes - position, count - done);
+            Span<byte> target = buffer.Slice(done, chunkSize);
+            if (PageOf(_current, (int)((offset + done) / PageBytes)) is { } page)
+            {
+                page.AsSpan(position, chunkSize).CopyTo(target);
+            }
             else { target.Clear(); }
-            done += part;
+            done += chunkSize;
         }
 
         foreach (long bit in _flippedInCache)
         {
-            long at = (bit / 8) - offset;
-            if (at >= 0 && at < count) { buffer[(int)at] ^= (byte)(1 << (int)(bit % 8)); }
+            long position = (bit / 8) - offset;
+            if (position >= 0 && position < count) { buffer[(int)position] ^= (byte)(1 << (int)(bit % 8)); }
         }
 
         return count;
@@ -50,10 +53,10 @@ internal sealed class SimFileNode : Inode
     public byte[] ReadSynced()
     {
         byte[] bytes = new byte[_durableLength];
-        for (int at = 0; at < bytes.Length; at += PageBytes)
+        for (int position = 0; position < bytes.Length; position += PageBytes)
         {
-            int count = Math.Min(PageBytes, bytes.Length - at);
-            PageOf(_durable, at / PageBytes)?.AsSpan(0, count).CopyTo(bytes.AsSpan(at));
+            int count = Math.Min(PageBytes, bytes.Length - position);
+            PageOf(_durable, position / PageBytes)?.AsSpan(0, count).CopyTo(bytes.AsSpan(position));
         }
 
         return bytes;
@@ -66,27 +69,30 @@ internal sealed class SimFileNode : Inode
         _flippedInCache.RemoveWhere(bit => bit / 8 >= offset && bit / 8 < offset + length);
 
         // Data that a failed sync left only in the cache is dropped. Dirty pages stay.
-        long end = Math.Min(_now.Count, (offset + length + PageBytes - 1) / PageBytes);
+        long end = Math.Min(_current.Count, (offset + length + PageBytes - 1) / PageBytes);
         for (int page = (int)(offset / PageBytes); page < end; page++)
         {
-            if (!_pending.ContainsKey(page)) { _now[page] = PageOf(_durable, page); }
+            if (!_pending.ContainsKey(page)) { _current[page] = PageOf(_durable, page); }
         }
     }
 
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {
         Length = Math.Max(Length, offset + bytes.Length);
-        Resize(_now, Length);
+        Resize(_current, Length);
         while (!bytes.IsEmpty)
         {
-            int number = (int)(offset / PageBytes);
-            int at = (int)(offset % PageBytes);
-            int part = Math.Min(PageBytes - at, bytes.Length);
-            if (part == PageBytes && !bytes[..part].ContainsAnyExcept((byte)0)) { _now[number] = null; }
-            else { bytes[..part].CopyTo(OwnPage(number).AsSpan(at)); }
-            MarkPending(number, at, part);
-            offset += part;
-            bytes = bytes[part..];
+            int pageNumber = (int)(offset / PageBytes);
+            int position = (int)(offset % PageBytes);
+            int chunkSize = Math.Min(PageBytes - position, bytes.Length);
+            if (chunkSize == PageBytes && !bytes[..chunkSize].ContainsAnyExcept((byte)0))
+            {
+                _current[pageNumber] = null;
+            }
+            else { bytes[..chunkSize].CopyTo(GetWritablePage(pageNumber).AsSpan(position)); }
+            MarkPending(pageNumber, position, chunkSize);
+            offset += chunkSize;
+            bytes = bytes[chunkSize..];
         }
     }
 
@@ -95,9 +101,13 @@ internal sealed class SimFileNode : Inode
         long old = Length;
         if (length < old)
         {
-            int at = (int)(length % PageBytes);
-            int number = (int)(length / PageBytes);
-            if (at != 0 && _now[number] is not null) { OwnPage(number).AsSpan(at).Clear(); }
+            int position = (int)(length % PageBytes);
+            int pageNumber = (int)(length / PageBytes);
+            if (position != 0 && _current[pageNumber] is not null)
+            {
+                GetWritablePage(pageNumber).AsSpan(position).Clear();
+            }
+
             for (long offset = length; offset < old; offset += PageBytes - (offset % PageBytes))
             {
                 MarkPending((int)(offset / PageBytes), (int)(offset % PageBytes), PageBytes - (int)(offset % PageBytes));
@@ -105,15 +115,15 @@ internal sealed class SimFileNode : Inode
         }
 
         Length = length;
-        Resize(_now, length);
+        Resize(_current, length);
     }
 
     public void Sync()
     {
         Resize(_durable, Length);
-        foreach (int number in _pending.Keys)
+        foreach (int pageNumber in _pending.Keys)
         {
-            if (number < _durable.Count) { _durable[number] = _now[number]; }
+            if (pageNumber < _durable.Count) { _durable[pageNumber] = _current[pageNumber]; }
         }
 
         _durableLength = Length;
@@ -126,16 +136,16 @@ internal sealed class SimFileNode : Inode
     // Applies a crash to the file, and adds the outcome to the report.
     public SimCrashReport Crash(Prng random, SimCrash outcome, SimCrashReport report)
     {
-        long length = CrashLength(random, outcome);
-        List<byte[]?> left = [.. _durable];
-        Resize(left, length);
-        foreach ((int number, byte sectors) in _pending)
+        long length = LengthAfterCrash(random, outcome);
+        List<byte[]?> surviving = [.. _durable];
+        Resize(surviving, length);
+        foreach ((int pageNumber, byte sectors) in _pending)
         {
             for (int sector = 0; sector < PageBytes / SectorBytes; sector++)
             {
-                bool inside = ((long)number * PageBytes) + (sector * SectorBytes) < length;
+                bool inside = ((long)pageNumber * PageBytes) + (sector * SectorBytes) < length;
                 if ((sectors & (1 << sector)) == 0) { continue; }
-                SectorFate fate = inside ? CrashSector(random, outcome, left, number, sector * SectorBytes) : SectorFate.Lost;
+                SectorFate fate = inside ? CrashSector(random, outcome, surviving, pageNumber, sector * SectorBytes) : SectorFate.Lost;
                 report = fate switch
                 {
                     SectorFate.Kept => report with { KeptSectors = report.KeptSectors + 1 },
@@ -146,27 +156,27 @@ internal sealed class SimFileNode : Inode
         }
 
         int tail = (int)(length % PageBytes);
-        if (tail != 0 && left[^1] is { } last)
+        if (tail != 0 && surviving[^1] is { } last)
         {
-            left[^1] = [.. last];
-            left[^1].AsSpan(tail).Clear();
+            surviving[^1] = [.. last];
+            surviving[^1].AsSpan(tail).Clear();
         }
 
         _pending.Clear();
-        _durable = left;
-        _now = [.. left];
+        _durable = surviving;
+        _current = [.. surviving];
         Length = _durableLength = length;
         return report;
     }
 
-    public void Flip(long bit)
+    public void FlipBit(long bit)
     {
         Invariant.Holds(bit / 8 < Length, $"bit {bit} of a file of {Length} bytes");
-        int number = (int)(bit / 8 / PageBytes);
-        bool shared = PageOf(_durable, number) == _now[number];
-        FlipIn(_now, number, bit);
-        if (shared && number < _durable.Count) { _durable[number] = _now[number]; }
-        else if (bit / 8 < _durableLength) { FlipIn(_durable, number, bit); }
+        int pageNumber = (int)(bit / 8 / PageBytes);
+        bool shared = PageOf(_durable, pageNumber) == _current[pageNumber];
+        FlipIn(_current, pageNumber, bit);
+        if (shared && pageNumber < _durable.Count) { _durable[pageNumber] = _current[pageNumber]; }
+        else if (bit / 8 < _durableLength) { FlipIn(_durable, pageNumber, bit); }
     }
 
     public override Inode Copy(Dictionary<Inode, Inode> copies)
@@ -175,23 +185,24 @@ internal sealed class SimFileNode : Inode
         var copy = new SimFileNode { Length = Length, _durableLength = _durableLength };
         copies.Add(this, copy);
         copy._durable = [.. _durable.Select(page => page is null ? null : (byte[])page.Clone())];
-        for (int i = 0; i < _now.Count; i++)
+        for (int i = 0; i < _current.Count; i++)
         {
-            bool shared = _now[i] == PageOf(_durable, i);
-            copy._now.Add(shared ? PageOf(copy._durable, i) : (byte[]?)_now[i]?.Clone());
+            bool shared = _current[i] == PageOf(_durable, i);
+            copy._current.Add(shared ? PageOf(copy._durable, i) : (byte[]?)_current[i]?.Clone());
         }
 
-        foreach ((int number, byte sectors) in _pending) { copy._pending.Add(number, sectors); }
+        foreach ((int pageNumber, byte sectors) in _pending) { copy._pending.Add(pageNumber, sectors); }
         return copy;
     }
 
-    private static byte[]? PageOf(List<byte[]?> pages, int number) => number < pages.Count ? pages[number] : null;
+    private static byte[]? PageOf(
+        List<byte[]?> pages, int pageNumber) => pageNumber < pages.Count ? pages[pageNumber] : null;
 
-    private static void FlipIn(List<byte[]?> pages, int number, long bit)
+    private static void FlipIn(List<byte[]?> pages, int pageNumber, long bit)
     {
-        byte[] page = pages[number] is { } old ? [.. old] : new byte[PageBytes];
+        byte[] page = pages[pageNumber] is { } old ? [.. old] : new byte[PageBytes];
         page[bit / 8 % PageBytes] ^= (byte)(1 << (int)(bit % 8));
-        pages[number] = page;
+        pages[pageNumber] = page;
     }
 
     private static void Resize(List<byte[]?> pages, long length)
@@ -202,24 +213,28 @@ internal sealed class SimFileNode : Inode
     }
 
     // Copy-on-write: returns a page that the durable version does not share.
-    private byte[] OwnPage(int number)
+    private byte[] GetWritablePage(int pageNumber)
     {
-        byte[]? page = _now[number];
+        byte[]? page = _current[pageNumber];
         if (page is null) { page = new byte[PageBytes]; }
-        else if (page == PageOf(_durable, number)) { page = [.. page]; }
-        _now[number] = page;
+        else if (page == PageOf(_durable, pageNumber)) { page = [.. page]; }
+        _current[pageNumber] = page;
         return page;
     }
 
-    private void MarkPending(int number, int at, int count)
+    private void MarkPending(int pageNumber, int position, int count)
     {
         int sectors = 0;
-        for (int sector = at / SectorBytes; sector * SectorBytes < at + count; sector++) { sectors |= 1 << sector; }
-        _pending[number] = (byte)(_pending.GetValueOrDefault(number) | sectors);
+        for (int sector = position / SectorBytes; sector * SectorBytes < position + count; sector++)
+        {
+            sectors |= 1 << sector;
+        }
+
+        _pending[pageNumber] = (byte)(_pending.GetValueOrDefault(pageNumber) | sectors);
     }
 
     // Chooses the length that survives: the current one, the durable one, or, if the file grew, one in between.
-    private long CrashLength(Prng random, SimCrash outcome)
+    private long LengthAfterCrash(Prng random, SimCrash outcome)
     {
         if (Length == _durableLength || outcome.KeepPercent >= 100) { return Length; }
         if (outcome.KeepPercent <= 0 && outcome.TearPercent <= 0) { return _durableLength; }
@@ -229,24 +244,24 @@ internal sealed class SimFileNode : Inode
         return Math.Max(_durableLength, between - (between % SectorBytes));
     }
 
-    private static SectorFate FateOf(Prng random, SimCrash outcome)
+    private static SectorFate ChooseFate(Prng random, SimCrash outcome)
     {
         if (SimDisk.Roll(random, outcome.KeepPercent)) { return SectorFate.Kept; }
         bool isTorn = SimDisk.Roll(random, outcome.TearPercent * 100 / Math.Max(1, 100 - outcome.KeepPercent));
         return isTorn ? SectorFate.Torn : SectorFate.Lost;
     }
 
-    private SectorFate CrashSector(Prng random, SimCrash outcome, List<byte[]?> left, int number, int at)
+    private SectorFate CrashSector(Prng random, SimCrash outcome, List<byte[]?> surviving, int pageNumber, int position)
     {
-        SectorFate fate = FateOf(random, outcome);
+        SectorFate fate = ChooseFate(random, outcome);
         if (fate == SectorFate.Lost) { return fate; }
-        byte[] page = left[number] is { } old ? [.. old] : new byte[PageBytes];
-        Span<byte> sector = page.AsSpan(at, SectorBytes);
-        ReadOnlySpan<byte> written = PageOf(_now, number) is { } now ? now.AsSpan(at, SectorBytes) : new byte[SectorBytes];
+        byte[] page = surviving[pageNumber] is { } old ? [.. old] : new byte[PageBytes];
+        Span<byte> sector = page.AsSpan(position, SectorBytes);
+        ReadOnlySpan<byte> written = PageOf(_current, pageNumber) is { } current ? current.AsSpan(position, SectorBytes) : new byte[SectorBytes];
         if (fate == SectorFate.Kept) { written.CopyTo(sector); }
         else if (random.Chance(1, 2)) { random.Fill(sector); }
         else { written[..random.Below(SectorBytes)].CopyTo(sector); }
-        left[number] = page;
+        surviving[pageNumber] = page;
         return fate;
     }
 

@@ -14,18 +14,18 @@ internal abstract class Inode
 /// <summary>A directory's entries in two versions, current and durable.</summary>
 internal sealed class SimDirectoryNode : Inode
 {
-    public SortedDictionary<string, Inode> Now { get; private set; } = new(StringComparer.Ordinal);
+    public SortedDictionary<string, Inode> Current { get; private set; } = new(StringComparer.Ordinal);
 
     public SortedDictionary<string, Inode> Durable { get; } = new(StringComparer.Ordinal);
 
-    public void ForgetPending() => Now = new(Durable, StringComparer.Ordinal);
+    public void ForgetPending() => Current = new(Durable, StringComparer.Ordinal);
 
     public override Inode Copy(Dictionary<Inode, Inode> copies)
     {
-        if (copies.TryGetValue(this, out Inode? done)) { return done; }
+        if (copies.TryGetValue(this, out Inode? existing)) { return existing; }
         var copy = new SimDirectoryNode();
         copies.Add(this, copy);
-        foreach ((string name, Inode node) in Now) { copy.Now.Add(name, node.Copy(copies)); }
+        foreach ((string name, Inode node) in Current) { copy.Current.Add(name, node.Copy(copies)); }
         foreach ((string name, Inode node) in Durable) { copy.Durable.Add(name, node.Copy(copies)); }
         return copy;
     }
@@ -40,14 +40,14 @@ internal sealed record NameChange(SimDirectoryNode? From, string FromName, SimDi
     /// Makes the chosen changes durable, in order, along with the earlier changes to the same names. A journaling file
     /// system never persists the creation of a new "b" without the earlier rename of the old "b".
     /// </summary>
-    public static void Commit(List<NameChange> pending, Func<NameChange, bool> chosen)
+    public static void Commit(List<NameChange> pending, Func<NameChange, bool> shouldCommit)
     {
         var names = new HashSet<(SimDirectoryNode, string)>();
         bool[] kept = new bool[pending.Count];
         for (int i = pending.Count - 1; i >= 0; i--)
         {
             NameChange change = pending[i];
-            kept[i] = chosen(change)
+            kept[i] = shouldCommit(change)
                 || (change.From is not null && names.Contains((change.From, change.FromName)))
                 || (change.To is not null && names.Contains((change.To, change.ToName)));
             if (!kept[i]) { continue; }
@@ -90,38 +90,38 @@ internal sealed class SimFile(SimDisk disk, SimFileNode node, string path, bool 
     {
         get
         {
-            Check();
+            ThrowIfInvalid();
             return disk.Length(this);
         }
     }
 
     public int Read(long offset, Span<byte> buffer)
     {
-        Check();
+        ThrowIfInvalid();
         return disk.Read(this, offset, buffer);
     }
 
-    public void ForgetCached(long offset, long length)
+    public void DropPageCache(long offset, long length)
     {
-        Check();
+        ThrowIfInvalid();
         disk.ForgetCached(this, offset, length);
     }
 
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {
-        Check();
+        ThrowIfInvalid();
         disk.Write(this, offset, bytes);
     }
 
     public void SetLength(long length)
     {
-        Check();
+        ThrowIfInvalid();
         disk.SetLength(this, length);
     }
 
     public void Sync()
     {
-        Check();
+        ThrowIfInvalid();
         disk.Sync(this);
     }
 
@@ -129,10 +129,10 @@ internal sealed class SimFile(SimDisk disk, SimFileNode node, string path, bool 
     {
         if (_closed) { return; }
         _closed = true;
-        disk.Closed(this);
+        disk.OnClosed(this);
     }
 
-    private void Check()
+    private void ThrowIfInvalid()
     {
         ObjectDisposedException.ThrowIf(_closed, this);
         disk.FailIfStale(_incarnation);

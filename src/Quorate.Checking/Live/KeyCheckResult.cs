@@ -10,8 +10,8 @@ namespace Quorate.Checking.Live;
 internal readonly record struct KeyCheckResult(int Answered, int Unknown, bool IsUndecided)
 {
     /// <summary>Combines two results.</summary>
-    public static KeyCheckResult operator +(KeyCheckResult one, KeyCheckResult other) =>
-        new(one.Answered + other.Answered, one.Unknown + other.Unknown, one.IsUndecided || other.IsUndecided);
+    public static KeyCheckResult operator +(KeyCheckResult left, KeyCheckResult right) =>
+        new(left.Answered + right.Answered, left.Unknown + right.Unknown, left.IsUndecided || right.IsUndecided);
 
     /// <summary>Checks the operations of each key for linearizability.</summary>
     /// <param name="operations">All operations on the keys.</param>
@@ -19,12 +19,13 @@ internal readonly record struct KeyCheckResult(int Answered, int Unknown, bool I
     /// True to check eventually consistent reads too, as if they were linearizable.
     /// </param>
     /// <param name="failing">Receives the operations of each key that is not linearizable.</param>
-    public static KeyCheckResult Of(LoadOperation[] operations, bool withEventualReads, List<LoadOperation[]> failing)
+    public static KeyCheckResult Check(
+        LoadOperation[] operations, bool withEventualReads, List<LoadOperation[]> failing)
     {
-        LoadOperation[] judged = withEventualReads ? operations : [.. operations.Where(static operation => operation.Question.Kind != LoadKind.Eventual)];
+        LoadOperation[] included = withEventualReads ? operations : [.. operations.Where(static operation => operation.Request.Kind != LoadKind.Eventual)];
         int maxStates = new CheckOptions().MaxStates;
         bool isUndecided = false;
-        foreach (IGrouping<int, LoadOperation> key in judged.GroupBy(static operation => operation.Question.Key))
+        foreach (IGrouping<int, LoadOperation> key in included.GroupBy(static operation => operation.Request.Key))
         {
             switch (RegisterCheck.Decide([.. key.Select(static operation => operation.ToRegister()).OfType<RegisterOperation>()], maxStates).Kind)
             {
@@ -35,8 +36,8 @@ internal readonly record struct KeyCheckResult(int Answered, int Unknown, bool I
         }
 
         return new(
-            judged.Count(static operation => operation.Answer.Outcome == LoadOutcome.Ok),
-            judged.Count(static operation => operation.Answer.Outcome == LoadOutcome.Unknown),
+            included.Count(static operation => operation.Response.Outcome == LoadOutcome.Ok),
+            included.Count(static operation => operation.Response.Outcome == LoadOutcome.Unknown),
             isUndecided);
     }
 
@@ -48,8 +49,8 @@ internal readonly record struct KeyCheckResult(int Answered, int Unknown, bool I
     /// <param name="faults">The faults injected during the run.</param>
     public static Violation Explain(IEnumerable<LoadOperation[]> failing, IReadOnlyList<LoadFault> faults)
     {
-        const int Tried = 8;
-        return failing.OrderBy(static key => key[0].Question.Key / LoadPlan.Keys).ThenBy(static key => key.Length).Take(Tried).Select(key =>
+        const int MaxCandidates = 8;
+        return failing.OrderBy(static key => key[0].Request.Key / LoadPlan.KeysPerSet).ThenBy(static key => key.Length).Take(MaxCandidates).Select(key =>
         {
             var history = new History();
             foreach (HistoryEvent line in faults.SelectMany(static fault => fault.ToHistory()).Concat(key.SelectMany(static operation => operation.ToHistory())))
@@ -58,9 +59,9 @@ internal readonly record struct KeyCheckResult(int Answered, int Unknown, bool I
             }
 
             return Models.Register.Check(history, new()).Violations[0];
-        }).MinBy(static violation => violation.Operations.Count + (violation.Operations.Any(FoundNothing) ? 2 : 0))!;
+        }).MinBy(static violation => violation.Operations.Count + (violation.Operations.Any(IsEmptyRead) ? 2 : 0))!;
 
-        static bool FoundNothing(HistoryOperation operation) =>
+        static bool IsEmptyRead(HistoryOperation operation) =>
             operation is { Function: "read", Completion: { Type: HistoryEventType.Ok, Value.ValueKind: JsonValueKind.Undefined } };
     }
 }

@@ -2,25 +2,25 @@ namespace Quorate.Checking.Live;
 
 /// <summary>
 /// Ten keys that the generated workload (<see cref="LoadPlan"/>) used during the same period, and all operations on
-/// them. <see cref="LiveVerdict"/> checks each such set for linearizability on its own, and its lock guards the set.
+/// them. <see cref="LiveChecker"/> checks each such set for linearizability on its own, and its lock guards the set.
 /// </summary>
 internal sealed class KeySet
 {
     private readonly List<LoadOperation> _operations = [];
 
     // For each key: the revisions of acknowledged writes in increasing order, with the time of the acknowledgement.
-    private readonly List<(long Revision, long At)>[] _acknowledged = [.. Enumerable.Range(0, LoadPlan.Keys).Select(static _ => new List<(long, long)>())];
+    private readonly List<(long Revision, long At)>[] _acknowledged = [.. Enumerable.Range(0, LoadPlan.KeysPerSet).Select(static _ => new List<(long, long)>())];
     private int _checkedChanges;
-    private int _open;
+    private int _inFlight;
 
     /// <summary>The number of requests and completions so far.</summary>
     public int Changes { get; private set; }
 
     /// <summary>True if a request or completion was added since the last check.</summary>
-    public bool IsChanged => Changes != _checkedChanges;
+    public bool NeedsCheck => Changes != _checkedChanges;
 
     /// <summary>True if all operations have completed or timed out, and have been checked.</summary>
-    public bool IsSettled => _open == 0 && !IsChanged;
+    public bool IsFullyChecked => _inFlight == 0 && !NeedsCheck;
 
     /// <summary>True if any operation is an eventually consistent read.</summary>
     public bool HasEventualReads { get; private set; }
@@ -32,15 +32,15 @@ internal sealed class KeySet
     public KeyCheckResult Result { get; private set; }
 
     /// <summary>The keys that have operations.</summary>
-    public IEnumerable<int> Keys => _operations.Select(static operation => operation.Question.Key).Distinct();
+    public IEnumerable<int> Keys => _operations.Select(static operation => operation.Request.Key).Distinct();
 
     /// <summary>Records a request.</summary>
     public void Add(LoadOperation operation)
     {
         _operations.Add(operation);
         Changes++;
-        _open++;
-        HasEventualReads |= operation.Question.Kind == LoadKind.Eventual;
+        _inFlight++;
+        HasEventualReads |= operation.Request.Kind == LoadKind.Eventual;
     }
 
     /// <summary>Records a completion.</summary>
@@ -48,27 +48,27 @@ internal sealed class KeySet
     /// For a stale eventual read, how many microseconds its value had been outdated at the time of the request.
     /// Otherwise 0.
     /// </returns>
-    public long End(LoadOperation operation, in LoadAnswer answer, long now)
+    public long Complete(LoadOperation operation, in LoadResponse answer, long now)
     {
-        operation.End(answer, now);
+        operation.Complete(answer, now);
         Changes++;
-        _open--;
-        if (answer.Outcome != LoadOutcome.Ok || operation.Question.Kind == LoadKind.Linearizable) { return 0; }
-        List<(long Revision, long At)> acknowledged = _acknowledged[operation.Question.Key % LoadPlan.Keys];
+        _inFlight--;
+        if (answer.Outcome != LoadOutcome.Ok || operation.Request.Kind == LoadKind.Linearizable) { return 0; }
+        List<(long Revision, long At)> acknowledged = _acknowledged[operation.Request.Key % LoadPlan.KeysPerSet];
         long revision = answer.Revision;
-        if (operation.Question.Kind == LoadKind.Write)
+        if (operation.Request.Kind == LoadKind.Write)
         {
             if (acknowledged.Count == 0 || revision > acknowledged[^1].Revision) { acknowledged.Add((revision, now)); }
             return 0;
         }
 
         // The value became stale when a newer write was first acknowledged.
-        int newer = acknowledged.FindIndex(one => one.Revision > revision);
+        int newer = acknowledged.FindIndex(write => write.Revision > revision);
         return newer < 0 ? 0 : Math.Max(0, operation.Invoked - acknowledged[newer].At);
     }
 
     /// <summary>Returns a snapshot of the operations, for use outside the lock.</summary>
-    public LoadOperation[] Snapshot() => [.. _operations.Select(static operation => operation.Answer.Outcome == LoadOutcome.Open ? operation.Copy() : operation)];
+    public LoadOperation[] Snapshot() => [.. _operations.Select(static operation => operation.Response.Outcome == LoadOutcome.Open ? operation.Copy() : operation)];
 
     /// <summary>
     /// Stores the result of checking a snapshot that was taken at this value of <see cref="Changes"/>.

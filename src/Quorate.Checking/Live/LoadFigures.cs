@@ -7,83 +7,87 @@ namespace Quorate.Checking.Live;
 /// The statistics of a generated workload, for the dashboard: counts, latencies, each node's outcomes in the last
 /// minute, and availability gaps. A gap is a period of at least 300 ms in which writes or linearizable reads were
 /// waiting and none succeeded. If a write is waiting, only a successful write ends the gap. The lock of
-/// <see cref="LiveVerdict"/> guards this object.
+/// <see cref="LiveChecker"/> guards this object.
 /// </summary>
-internal sealed class LoadFigures
+internal sealed class LoadStatistics
 {
-    private const long SpanMicros = 500_000;
-    private const int Spans = 120;
-    private const long MinGap = 300_000;
+    private const long BucketMicros = 500_000;
+    private const int BucketCount = 120;
+    private const long MinGapMicros = 300_000;
     private const int MaxGaps = 20;
 
-    private readonly SortedDictionary<LoadKind, Counts> _kinds = [];
+    private readonly SortedDictionary<LoadKind, KindStatistics> _kinds = [];
 
     // For each half second and node: the numbers of successful, rejected, unknown and stale responses.
-    private readonly SortedDictionary<long, SortedDictionary<string, int[]>> _spans = [];
+    private readonly SortedDictionary<long, SortedDictionary<string, int[]>> _buckets = [];
     private readonly SortedDictionary<int, (long From, long To)> _gaps = [];
-    private int _lastGap;
-    private int _openWrites;
+    private int _lastGapId;
+    private int _writesInFlight;
     private bool _gapHasWrite; // True if a write is among the waiting requests. A read then does not end the gap.
     private long _waitingSince = -1; // When requests began to wait for the leader without success, or -1.
 
     /// <summary>Records a request.</summary>
-    public void Asked(LoadKind kind, long now)
+    public void RecordRequest(LoadKind kind, long now)
     {
         // Linearizable reads count too: during an election, all clients may be waiting for one, and send no write.
         if (kind == LoadKind.Eventual) { return; }
         if (_waitingSince < 0) { _waitingSince = now; }
         if (kind != LoadKind.Write) { return; }
-        _openWrites++;
+        _writesInFlight++;
         _gapHasWrite = true;
     }
 
     /// <summary>Records a completion.</summary>
     /// <param name="operation">The completed operation.</param>
     /// <param name="isStale">True for an eventually consistent read that returned a stale value.</param>
-    public void Ended(LoadOperation operation, bool isStale)
+    public void RecordCompletion(LoadOperation operation, bool isStale)
     {
         long now = operation.Returned;
-        LoadKind kind = operation.Question.Kind;
-        LoadOutcome outcome = operation.Answer.Outcome;
-        if (!_kinds.TryGetValue(kind, out Counts? counts)) { _kinds.Add(kind, counts = new()); }
+        LoadKind kind = operation.Request.Kind;
+        LoadOutcome outcome = operation.Response.Outcome;
+        if (!_kinds.TryGetValue(kind, out KindStatistics? counts)) { _kinds.Add(kind, counts = new()); }
         counts.Add(outcome, now - operation.Invoked);
-        if (!_spans.TryGetValue(now / SpanMicros, out SortedDictionary<string, int[]>? span)) { _spans.Add(now / SpanMicros, span = new(StringComparer.Ordinal)); }
-        if (!span.TryGetValue(operation.Node, out int[]? outcomes)) { span.Add(operation.Node, outcomes = new int[4]); }
+        if (!_buckets.TryGetValue(now / BucketMicros, out SortedDictionary<string, int[]>? bucket)) { _buckets.Add(now / BucketMicros, bucket = new(StringComparer.Ordinal)); }
+        if (!bucket.TryGetValue(operation.Node, out int[]? outcomes))
+        {
+            bucket.Add(operation.Node, outcomes = new int[4]);
+        }
+
         outcomes[outcome switch { LoadOutcome.Ok => 0, LoadOutcome.Refused => 1, _ => 2 }]++;
         if (isStale) { outcomes[3]++; }
         if (kind == LoadKind.Linearizable && outcome == LoadOutcome.Ok && !_gapHasWrite) { EndGap(now, -1); }
         if (kind != LoadKind.Write) { return; }
-        _openWrites--;
-        if (outcome == LoadOutcome.Ok) { EndGap(now, _openWrites > 0 ? now : -1); }
+        _writesInFlight--;
+        if (outcome == LoadOutcome.Ok) { EndGap(now, _writesInFlight > 0 ? now : -1); }
     }
 
     /// <summary>Ends any open gap, because the load has paused.</summary>
-    public void Stopped(long now) => EndGap(now, -1);
+    public void RecordPause(long now) => EndGap(now, -1);
 
     /// <summary>Returns the <c>load</c> field of the JSON document that the dashboard renders.</summary>
     public JsonObject ToJson(LoadSettings settings, long now)
     {
-        while (_spans.Count > 0 && _spans.Keys.First() <= now / SpanMicros - Spans) { _spans.Remove(_spans.Keys.First()); }
+        while (_buckets.Count > 0 && _buckets.Keys.First() <= now / BucketMicros - BucketCount) { _buckets.Remove(_buckets.Keys.First()); }
         JsonObject json = settings.ToJson();
         json["by"] = new JsonObject(_kinds.Select(static kind => KeyValuePair.Create(NameOf(kind.Key), (JsonNode?)kind.Value.ToJson())));
-        json["spans"] = new JsonObject(_spans.Select(static span => KeyValuePair.Create(
-            Text(span.Key),
-            (JsonNode?)new JsonObject(span.Value.Select(static node => KeyValuePair.Create(node.Key, (JsonNode?)new JsonArray([.. node.Value.Select(static n => (JsonNode)n)])))))));
-        var gaps = new JsonObject(_gaps.Select(static gap => KeyValuePair.Create(Text(gap.Key), (JsonNode?)new JsonArray(Seconds(gap.Value.From), Seconds(gap.Value.To)))));
-        if (_waitingSince >= 0 && now - _waitingSince >= MinGap) { gaps[Text(_lastGap + 1)] = new JsonArray(Seconds(_waitingSince)); }
+        json["spans"] = new JsonObject(_buckets.Select(static bucket => KeyValuePair.Create(
+            Text(bucket.Key),
+            (JsonNode?)new JsonObject(bucket.Value.Select(static node => KeyValuePair.Create(node.Key, (JsonNode?)new JsonArray([.. node.Value.Select(static n => (JsonNode)n)])))))));
+        var gaps = new JsonObject(_gaps.Select(static gap => KeyValuePair.Create(Text(gap.Key), (JsonNode?)new JsonArray(ToSeconds(gap.Value.From), ToSeconds(gap.Value.To)))));
+        if (_waitingSince >= 0 && now - _waitingSince >= MinGapMicros) { gaps[Text(_lastGapId + 1)] = new JsonArray(ToSeconds(_waitingSince)); }
         json["gaps"] = gaps;
         return json;
     }
 
     /// <summary>Converts microseconds to the seconds that the dashboard uses.</summary>
-    public static double Seconds(long micros) => Math.Round(micros / 1e6, 6);
+    public static double ToSeconds(long micros) => Math.Round(micros / 1e6, 6);
 
     private void EndGap(long now, long waitingSince)
     {
-        if (_waitingSince >= 0 && now - _waitingSince >= MinGap)
+        if (_waitingSince >= 0 && now - _waitingSince >= MinGapMicros)
         {
-            _gaps.Add(++_lastGap, (_waitingSince, now));
-            _gaps.Remove(_lastGap - MaxGaps);
+            _gaps.Add(++_lastGapId, (_waitingSince, now));
+            _gaps.Remove(_lastGapId - MaxGaps);
         }
 
         _waitingSince = waitingSince;
@@ -94,18 +98,18 @@ internal sealed class LoadFigures
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private sealed class Counts
+    private sealed class KindStatistics
     {
-        private readonly long[] _latest = new long[1000]; // The latest latencies, in microseconds.
+        private readonly long[] _latencies = new long[1000]; // The latest latencies, in microseconds.
         private long _ok;
         private long _refused;
         private long _unknown;
 
-        public void Add(LoadOutcome outcome, long took)
+        public void Add(LoadOutcome outcome, long latency)
         {
             switch (outcome)
             {
-                case LoadOutcome.Ok: _latest[_ok++ % _latest.Length] = took; break;
+                case LoadOutcome.Ok: _latencies[_ok++ % _latencies.Length] = latency; break;
                 case LoadOutcome.Refused: _refused++; break;
                 default: _unknown++; break;
             }
@@ -115,7 +119,7 @@ internal sealed class LoadFigures
         {
             var json = new JsonObject { ["ok"] = _ok, ["refused"] = _refused, ["unknown"] = _unknown };
             if (_ok == 0) { return json; }
-            long[] sorted = _latest[..(int)Math.Min(_ok, _latest.Length)];
+            long[] sorted = _latencies[..(int)Math.Min(_ok, _latencies.Length)];
             Array.Sort(sorted);
             json["p50"] = Math.Round(sorted[sorted.Length / 2] / 1e3, 2);
             json["p99"] = Math.Round(sorted[sorted.Length * 99 / 100] / 1e3, 2);

@@ -23,25 +23,25 @@ public enum LoadOutcome
 /// <param name="Outcome">The outcome.</param>
 /// <param name="Value">The value that a read returned: 0 for none, or -1 for a value that the load never wrote.</param>
 /// <param name="Revision">The revision of the write, or of the value that was read. 0 if there is none.</param>
-public readonly record struct LoadAnswer(LoadOutcome Outcome, int Value = 0, long Revision = 0);
+public readonly record struct LoadResponse(LoadOutcome Outcome, int Value = 0, long Revision = 0);
 
 /// <summary>
 /// A request of the generated workload, with its times and outcome. Only the linearizability checker
-/// (<see cref="LiveVerdict"/>) creates and updates it.
+/// (<see cref="LiveChecker"/>) creates and updates it.
 /// </summary>
 public sealed class LoadOperation
 {
-    internal LoadOperation(KeySet set, in LoadQuestion question, string node, int process, long now)
+    internal LoadOperation(KeySet set, in LoadRequest request, string node, int process, long now)
     {
         Set = set;
-        Question = question;
+        Request = request;
         Node = node;
         Process = process;
         Invoked = now;
     }
 
     /// <summary>The request.</summary>
-    public LoadQuestion Question { get; }
+    public LoadRequest Request { get; }
 
     /// <summary>The target node.</summary>
     public string Node { get; }
@@ -53,13 +53,13 @@ public sealed class LoadOperation
 
     internal int Process { get; }
 
-    internal LoadAnswer Answer { get; private set; }
+    internal LoadResponse Response { get; private set; }
 
     internal long Returned { get; private set; } = long.MaxValue;
 
-    internal void End(in LoadAnswer answer, long now)
+    internal void Complete(in LoadResponse response, long now)
     {
-        Answer = answer;
+        Response = response;
         Returned = now;
     }
 
@@ -70,14 +70,14 @@ public sealed class LoadOperation
     /// </summary>
     internal RegisterOperation? ToRegister()
     {
-        bool isOk = Answer.Outcome == LoadOutcome.Ok;
-        if (Answer.Outcome == LoadOutcome.Refused || (!isOk && Question.Kind != LoadKind.Write)) { return null; }
+        bool isOk = Response.Outcome == LoadOutcome.Ok;
+        if (Response.Outcome == LoadOutcome.Refused || (!isOk && Request.Kind != LoadKind.Write)) { return null; }
         return new()
         {
             Source = null,
-            Kind = Question.Kind == LoadKind.Write ? RegisterKind.Write : RegisterKind.Read,
-            Value = Question.Value,
-            Seen = Answer.Value,
+            Kind = Request.Kind == LoadKind.Write ? RegisterKind.Write : RegisterKind.Read,
+            Value = Request.Value,
+            Observed = Response.Value,
             Invoked = Invoked,
             Returned = isOk ? Returned : long.MaxValue,
         };
@@ -86,13 +86,13 @@ public sealed class LoadOperation
     /// <summary>Converts the operation to history events.</summary>
     internal IEnumerable<HistoryEvent> ToHistory()
     {
-        string function = Question.Kind == LoadKind.Write ? "write" : "read";
-        string key = LoadPlan.NameOf(Question.Key);
-        yield return HistoryEvent.Create(Process, HistoryEventType.Invoke, function, Invoked, key, NodeOf(Question.Value));
-        if (Answer.Outcome == LoadOutcome.Open) { yield break; }
-        HistoryEventType type = Answer.Outcome switch { LoadOutcome.Ok => HistoryEventType.Ok, LoadOutcome.Refused => HistoryEventType.Fail, _ => HistoryEventType.Info };
-        yield return HistoryEvent.Create(Process, type, function, Returned, key, NodeOf(Answer.Value));
+        string function = Request.Kind == LoadKind.Write ? "write" : "read";
+        string key = LoadPlan.NameOf(Request.Key);
+        yield return HistoryEvent.Create(Process, HistoryEventType.Invoke, function, Invoked, key, ToJsonValue(Request.Value));
+        if (Response.Outcome == LoadOutcome.Open) { yield break; }
+        HistoryEventType type = Response.Outcome switch { LoadOutcome.Ok => HistoryEventType.Ok, LoadOutcome.Refused => HistoryEventType.Fail, _ => HistoryEventType.Info };
+        yield return HistoryEvent.Create(Process, type, function, Returned, key, ToJsonValue(Response.Value));
     }
 
-    private static JsonValue? NodeOf(int value) => value == 0 ? null : JsonValue.Create(value);
+    private static JsonValue? ToJsonValue(int value) => value == 0 ? null : JsonValue.Create(value);
 }

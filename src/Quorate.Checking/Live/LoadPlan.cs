@@ -21,10 +21,10 @@ public enum LoadKind
 /// <param name="Key">The key's number. <see cref="LoadPlan.NameOf"/> returns its name.</param>
 /// <param name="Kind">The type of the request.</param>
 /// <param name="Value">For a write, a unique value from 1. For a read, 0.</param>
-/// <param name="IsLast">
+/// <param name="IsFinalRead">
 /// True for the final read of a key that is no longer in use, which checks that acknowledged writes survived.
 /// </param>
-public readonly record struct LoadQuestion(int Client, int Key, LoadKind Kind, int Value = 0, bool IsLast = false);
+public readonly record struct LoadRequest(int Client, int Key, LoadKind Kind, int Value = 0, bool IsFinalRead = false);
 
 /// <summary>
 /// Generates the requests of the lab, Quorate's interactive fault-injection tool, for both real and simulated clusters.
@@ -35,65 +35,70 @@ public readonly record struct LoadQuestion(int Client, int Key, LoadKind Kind, i
 public sealed class LoadPlan(Prng random)
 {
     /// <summary>The number of keys in use at a time.</summary>
-    public const int Keys = 10;
+    public const int KeysPerSet = 10;
 
     /// <summary>How long a set of keys stays in use, in microseconds.</summary>
-    public const long KeyMicros = 5_000_000;
+    public const long KeySetMicros = 5_000_000;
 
     /// <summary>
     /// The client timeout, in microseconds. A server takes up to seven seconds to report an unknown outcome itself.
     /// </summary>
-    public const long PatienceMicros = 1_000_000;
+    public const long TimeoutMicros = 1_000_000;
 
     private readonly Queue<int> _finalReads = new();
-    private int _set = -1;
-    private long _until;
-    private int _value;
+    private int _keySet = -1;
+    private long _keySetEnd;
+    private int _lastValue;
 
     /// <summary>True while final reads are queued. They are sent even if the load is off.</summary>
-    public bool HasLastReads => _finalReads.Count > 0;
+    public bool HasFinalReads => _finalReads.Count > 0;
 
     /// <summary>The name of a key in histories.</summary>
-    public static string NameOf(int key) => string.Create(CultureInfo.InvariantCulture, $"{key / Keys}.{key % Keys}");
+    public static string NameOf(
+        int key) => string.Create(CultureInfo.InvariantCulture, $"{key / KeysPerSet}.{key % KeysPerSet}");
 
     /// <summary>Returns a client's next request.</summary>
     /// <param name="client">The client's number, from 0.</param>
     /// <param name="settings">The current settings.</param>
     /// <param name="now">Microseconds since the run began.</param>
-    public LoadQuestion Next(int client, LoadSettings settings, long now)
+    public LoadRequest Next(int client, LoadSettings settings, long now)
     {
-        if (_finalReads.TryDequeue(out int old)) { return new(client, old, LoadKind.Linearizable, IsLast: true); }
-        if (now >= _until)
+        if (_finalReads.TryDequeue(out int finalKey))
         {
-            _set++;
-            _until = now + KeyMicros;
+            return new(client, finalKey, LoadKind.Linearizable, IsFinalRead: true);
         }
 
-        int key = _set * Keys + random.Below(Keys);
+        if (now >= _keySetEnd)
+        {
+            _keySet++;
+            _keySetEnd = now + KeySetMicros;
+        }
+
+        int key = _keySet * KeysPerSet + random.Below(KeysPerSet);
         return random.Chance(1, 2)
-            ? new(client, key, LoadKind.Write, ++_value)
+            ? new(client, key, LoadKind.Write, ++_lastValue)
             : new(client, key, settings.HasEventualReads ? LoadKind.Eventual : LoadKind.Linearizable);
     }
 
     /// <summary>Returns the time of a client's next request, provided that the previous one has completed.</summary>
     /// <param name="settings">The current settings.</param>
-    /// <param name="asked">The time of the client's previous request.</param>
-    public long After(LoadSettings settings, long asked)
+    /// <param name="previous">The time of the client's previous request.</param>
+    public long NextRequestTime(LoadSettings settings, long previous)
     {
         long mean = 1_000_000 / settings.Rate;
-        return asked + random.Between(mean / 2, mean * 3 / 2);
+        return previous + random.Between(mean / 2, mean * 3 / 2);
     }
 
     /// <summary>Queues a final read of each key, ahead of all other requests.</summary>
-    public void ReadAgain(IEnumerable<int> keys)
+    public void QueueFinalReads(IEnumerable<int> keys)
     {
         foreach (int key in keys) { _finalReads.Enqueue(key); }
     }
 
-    /// <summary>Switches to new keys and drops the queued final reads, for a reset <see cref="LiveVerdict"/>.</summary>
+    /// <summary>Switches to new keys and drops the queued final reads, for a reset <see cref="LiveChecker"/>.</summary>
     public void ChangeKeys()
     {
-        _until = 0;
+        _keySetEnd = 0;
         _finalReads.Clear();
     }
 }

@@ -9,7 +9,7 @@ namespace Quorate.Checking.Live;
 /// </summary>
 public sealed record LoadSettings
 {
-    /// <summary>The value of <see cref="Ask"/> that allows any node.</summary>
+    /// <summary>The value of <see cref="TargetNode"/> that allows any node.</summary>
     public const string AnyNode = "any";
 
     private const int MaxClients = 64;
@@ -28,14 +28,14 @@ public sealed record LoadSettings
     public bool HasEventualReads { get; init; }
 
     /// <summary>The node that all clients use, or <see cref="AnyNode"/>.</summary>
-    public string Ask { get; init; } = AnyNode;
+    public string TargetNode { get; init; } = AnyNode;
 
     /// <summary>
-    /// Returns the target node of a request, or <see cref="AnyNode"/>. Final reads (<see cref="LoadQuestion.IsLast"/>)
+    /// Returns the target node of a request, or <see cref="AnyNode"/>. Final reads (<see cref="LoadRequest.IsFinalRead"/>)
     /// go to any node. So do writes if reads are eventually consistent: an isolated target would block the writes, and
     /// no read could become stale.
     /// </summary>
-    public string NodeFor(in LoadQuestion question) => question.IsLast || (HasEventualReads && question.Kind == LoadKind.Write) ? AnyNode : Ask;
+    public string NodeFor(in LoadRequest request) => request.IsFinalRead || (HasEventualReads && request.Kind == LoadKind.Write) ? AnyNode : TargetNode;
 
     /// <summary>Returns the JSON form.</summary>
     public JsonObject ToJson() => new()
@@ -44,7 +44,7 @@ public sealed record LoadSettings
         ["clients"] = Clients,
         ["rate"] = Rate,
         ["reads"] = HasEventualReads ? "eventual" : "linearizable",
-        ["ask"] = Ask,
+        ["ask"] = TargetNode,
     };
 
     /// <summary>Returns these settings with the changes applied.</summary>
@@ -69,52 +69,52 @@ public sealed record LoadSettings
                     changed = changed with { IsOn = value.GetBoolean() };
                     break;
                 case "on":
-                    Wrong("true or false");
+                    ReportInvalid("true or false");
                     break;
-                case "clients" when IsWithin(MaxClients, out int clients):
+                case "clients" when TryGetInRange(MaxClients, out int clients):
                     changed = changed with { Clients = clients };
                     break;
                 case "clients":
-                    Wrong($"a whole number from 1 to {MaxClients}");
+                    ReportInvalid($"a whole number from 1 to {MaxClients}");
                     break;
-                case "rate" when IsWithin(MaxRate, out int rate):
+                case "rate" when TryGetInRange(MaxRate, out int rate):
                     changed = changed with { Rate = rate };
                     break;
                 case "rate":
-                    Wrong($"a whole number from 1 to {MaxRate} (requests per second per client)");
+                    ReportInvalid($"a whole number from 1 to {MaxRate} (requests per second per client)");
                     break;
                 case "reads" when IsText("linearizable") || IsText("eventual"):
                     changed = changed with { HasEventualReads = IsText("eventual") };
                     break;
                 case "reads":
-                    Wrong("linearizable or eventual");
+                    ReportInvalid("linearizable or eventual");
                     break;
                 case "ask" when IsText(AnyNode) || nodes.Any(IsText):
-                    changed = changed with { Ask = value.GetString()! };
+                    changed = changed with { TargetNode = value.GetString()! };
                     break;
                 case "ask":
-                    Wrong($"one of {AnyNode}, {string.Join(", ", nodes)}");
+                    ReportInvalid($"one of {AnyNode}, {string.Join(", ", nodes)}");
                     break;
                 case "at" or "do" or "in": // These fields belong to the enclosing step or request.
                     break;
                 default:
                     problems.Add(
-                        $"load: unknown field '{Shortened(member.Name)}'. Use on, clients, rate, reads or ask.");
+                        $"load: unknown field '{Truncate(member.Name)}'. Use on, clients, rate, reads or ask.");
                     break;
             }
 
             bool IsText(string text) => value.ValueKind == JsonValueKind.String && value.ValueEquals(text);
-            bool IsWithin(int max, out int number)
+            bool TryGetInRange(int max, out int number)
             {
                 number = 0;
                 return value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out number) && number >= 1 && number <= max;
             }
 
-            void Wrong(string rule) => problems.Add($"load: '{member.Name}' is {Shortened(value.GetRawText())}; it must be {rule}.");
+            void ReportInvalid(string rule) => problems.Add($"load: '{member.Name}' is {Truncate(value.GetRawText())}; it must be {rule}.");
         }
 
         return changed;
     }
 
-    private static string Shortened(string text) => text.Length <= 40 ? text : text[..37] + "...";
+    private static string Truncate(string text) => text.Length <= 40 ? text : text[..37] + "...";
 }

@@ -12,12 +12,12 @@ internal static class ViolationPicture
     /// <summary>Returns the <c>picture</c> field of a verdict.</summary>
     /// <param name="violation">A violation of a register whose values are unique.</param>
     /// <param name="faults">The faults. Those that overlap the operations are drawn.</param>
-    public static JsonObject Of(Violation violation, IReadOnlyList<LoadFault> faults)
+    public static JsonObject ToJson(Violation violation, IReadOnlyList<LoadFault> faults)
     {
         HistoryOperation[] operations = [.. violation.Operations.OrderBy(static operation => operation.Invoked)];
         long first = operations[0].Invoked;
         long last = operations.Max(static operation => operation.IsUnknown ? operation.Invoked : operation.Returned);
-        (HistoryOperation offending, string[] order) = Contradiction(operations);
+        (HistoryOperation offending, string[] order) = FindContradiction(operations);
         return new JsonObject
         {
             ["sentence"] = UseClientWording(violation.Sentence),
@@ -33,8 +33,8 @@ internal static class ViolationPicture
 
     private static JsonObject Bar(JsonObject bar, long from, long to)
     {
-        bar["from"] = LoadFigures.Seconds(from);
-        if (to != long.MaxValue) { bar["to"] = LoadFigures.Seconds(to); }
+        bar["from"] = LoadStatistics.ToSeconds(from);
+        if (to != long.MaxValue) { bar["to"] = LoadStatistics.ToSeconds(to); }
         return bar;
     }
 
@@ -46,30 +46,32 @@ internal static class ViolationPicture
     /// between values contains such a pair (see <see cref="Zones"/>).
     /// </summary>
     /// <returns>The operation that reveals the contradiction, and the sentences that explain it.</returns>
-    private static (HistoryOperation Offending, string[] Order) Contradiction(HistoryOperation[] operations)
+    private static (HistoryOperation Offending, string[] Order) FindContradiction(HistoryOperation[] operations)
     {
         ILookup<string, HistoryOperation> byValue = operations.ToLookup(ValueOf);
-        foreach (IGrouping<string, HistoryOperation> one in byValue)
+        foreach (IGrouping<string, HistoryOperation> firstValue in byValue)
         {
-            foreach (IGrouping<string, HistoryOperation> other in byValue.Where(other => other.Key != one.Key))
+            foreach (IGrouping<string, HistoryOperation> secondValue in byValue.Where(
+                secondValue => secondValue.Key != firstValue.Key))
             {
-                if (FindPrecedingPair(other, one) is not { } back) { continue; }
-                if (one.Key == Values.None)
+                if (FindPrecedingPair(secondValue, firstValue) is not { } backward) { continue; }
+                if (firstValue.Key == Values.None)
                 {
-                    return (back.Later,
+                    return (backward.Later,
                     [
                         "The key did not exist at first, and no client deletes it.",
-                        Sentence(back, "the key had a value"),
+                        DescribeOrder(backward, "the key had a value"),
                         "The read therefore had to return a value.",
                     ]);
                 }
 
-                if (FindPrecedingPair(one, other) is { } forth && forth.Later.Invoked <= back.Later.Invoked)
+                if (FindPrecedingPair(firstValue, secondValue) is { } forward
+                    && forward.Later.Invoked <= backward.Later.Invoked)
                 {
-                    return (back.Later,
+                    return (backward.Later,
                     [
-                        Sentence(forth, $"{one.Key} came before {other.Key}"),
-                        Sentence(back, $"{other.Key} came before {one.Key}"),
+                        DescribeOrder(forward, $"{firstValue.Key} came before {secondValue.Key}"),
+                        DescribeOrder(backward, $"{secondValue.Key} came before {firstValue.Key}"),
                         "Each value was written once, so both orders cannot be true.",
                     ]);
                 }
@@ -81,18 +83,18 @@ internal static class ViolationPicture
 
     // Returns an operation on the first value that ended before an operation on the second began, or null.
     private static (HistoryOperation Earlier, HistoryOperation Later)? FindPrecedingPair(
-        IGrouping<string, HistoryOperation> one, IGrouping<string, HistoryOperation> other)
+        IGrouping<string, HistoryOperation> firstValue, IGrouping<string, HistoryOperation> secondValue)
     {
-        HistoryOperation earlier = one.MinBy(static operation => operation.Returned)!;
-        HistoryOperation later = other.MaxBy(static operation => operation.Invoked)!;
+        HistoryOperation earlier = firstValue.MinBy(static operation => operation.Returned)!;
+        HistoryOperation later = secondValue.MaxBy(static operation => operation.Invoked)!;
         return earlier.Returned < later.Invoked ? (earlier, later) : null;
     }
 
-    private static string Sentence((HistoryOperation Earlier, HistoryOperation Later) pair, string conclusion) =>
-        $"{Name(pair.Earlier)} had ended before {Name(pair.Later)} began: {conclusion}.";
+    private static string DescribeOrder((HistoryOperation Earlier, HistoryOperation Later) pair, string conclusion) =>
+        $"{Describe(pair.Earlier)} had ended before {Describe(pair.Later)} began: {conclusion}.";
 
-    private static string Name(HistoryOperation operation) => $"'{RegisterExplanation.LabelOf(operation)}' of process {operation.Process}";
+    private static string Describe(HistoryOperation operation) => $"'{RegisterExplanation.LabelOf(operation)}' of process {operation.Process}";
 
     private static string ValueOf(HistoryOperation operation) =>
-        Values.TextOf(operation.Function == "read" ? operation.Completion!.Value : operation.Invoke.Value) ?? Values.None;
+        Values.CanonicalText(operation.Function == "read" ? operation.Completion!.Value : operation.Invoke.Value) ?? Values.None;
 }

@@ -131,7 +131,7 @@ internal sealed class GrpcTransport : ITransport
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            Platform.FailFast(socket, context.DnsEndPoint.Host);
+            Platform.DisableLoopbackSynRetries(socket, context.DnsEndPoint.Host);
             await socket.ConnectAsync(context.DnsEndPoint, cancellationToken).ConfigureAwait(false);
             return new NetworkStream(socket, ownsSocket: true);
         }

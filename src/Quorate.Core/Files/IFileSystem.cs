@@ -29,7 +29,7 @@ public interface IFileSystem
     /// True if small reads often wait for the disk, so that <see cref="IFile.Prefetch"/> is worthwhile. False while
     /// nearly all of them hit the page cache, and on platforms that cannot prefetch.
     /// </summary>
-    bool ReadsWait => true;
+    bool BenefitsFromPrefetch => true;
 
     /// <summary>
     /// True if user data is encrypted. The log and manifests must then use <see cref="NewCipher"/>. Other files are
@@ -90,7 +90,7 @@ public interface IFile : IDisposable
     /// Asks the kernel to drop a range from the page cache, so that the next read comes from the disk. This is best
     /// effort: dirty pages stay, and the call does nothing on platforms without posix_fadvise.
     /// </summary>
-    void ForgetCached(long offset, long length);
+    void DropPageCache(long offset, long length);
 
     /// <summary>Hints that a range will be read soon. It does not wait for the data, and may do nothing.</summary>
     void Prefetch(long offset, long length)

@@ -31,18 +31,18 @@ public interface IStoreReader
     /// <summary>As <see cref="TryGet"/>, for a caller that needs only a prefix of the value.</summary>
     bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head)
     {
-        bool isThere = TryGet(key, out ReadOnlySpan<byte> value);
+        bool found = TryGet(key, out ReadOnlySpan<byte> value);
         head = new(value);
-        return isThere;
+        return found;
     }
 
     /// <summary>As <see cref="TryGetFirst"/>, for a caller that needs only a prefix of the value.</summary>
     bool TryGetFirstHead(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ValueHead head)
     {
-        bool isThere = TryGetFirst(prefix, from, out key, out ReadOnlySpan<byte> value);
+        bool found = TryGetFirst(prefix, from, out key, out ReadOnlySpan<byte> value);
         head = new(value);
-        return isThere;
+        return found;
     }
 
     /// <summary>Opens a cursor over the keys in [lower, upper).</summary>
@@ -124,7 +124,7 @@ public interface IReadView : IStoreReader, IDisposable
     /// <summary>
     /// True while many lookups go to the disk, so that <see cref="IStoreReader.PrefetchFor"/> is worthwhile.
     /// </summary>
-    bool ReadsDisk => false;
+    bool BenefitsFromPrefetch => false;
 
     /// <summary>Opens a cursor for one pass over much data. What it reads does not enter the store's cache.</summary>
     /// <param name="lower">As in <see cref="IStoreReader.OpenCursor"/>.</param>
@@ -141,7 +141,7 @@ public interface IReadView : IStoreReader, IDisposable
     /// not interpret them. Incremental backups use them to skip unchanged ranges.
     /// </summary>
     /// <param name="ranges">In ascending order, from the empty key on. Each range ends where the next begins.</param>
-    void KeepNotes(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges)
+    void CacheRangeDigests(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges)
     {
     }
 
@@ -149,7 +149,7 @@ public interface IReadView : IStoreReader, IDisposable
     /// Returns the digest that an earlier view has cached for exactly this range, or null if the range may have been
     /// written between the two views. A row that a compaction filter drops does not count as written.
     /// </summary>
-    UInt128? FindNote(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => null;
+    UInt128? FindRangeDigest(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => null;
 
     /// <summary>
     /// False only if no entry after <paramref name="after"/> in this view has written or deleted a key in [lower,
@@ -161,7 +161,7 @@ public interface IReadView : IStoreReader, IDisposable
     /// Disposes of the view and lets the store reuse the object immediately. The caller must hold the only reference,
     /// and must not use it again.
     /// </summary>
-    void GiveBack() => Dispose();
+    void Recycle() => Dispose();
 }
 
 /// <summary>

@@ -21,10 +21,10 @@ public static class RowHash
     /// <summary>Returns the same fingerprint from the value's length and hash.</summary>
     public static UInt128 Of(ReadOnlySpan<byte> key, int valueLength, ulong valueHash)
     {
-        Span<byte> both = stackalloc byte[Bytes + sizeof(ulong)];
-        BinaryPrimitives.WriteUInt128LittleEndian(both, XxHash128.HashToUInt128(key));
-        BinaryPrimitives.WriteUInt64LittleEndian(both[Bytes..], valueHash);
-        return (XxHash128.HashToUInt128(both) >> 32) | ((UInt128)(key.Length + valueLength) << 96);
+        Span<byte> combined = stackalloc byte[Bytes + sizeof(ulong)];
+        BinaryPrimitives.WriteUInt128LittleEndian(combined, XxHash128.HashToUInt128(key));
+        BinaryPrimitives.WriteUInt64LittleEndian(combined[Bytes..], valueHash);
+        return (XxHash128.HashToUInt128(combined) >> 32) | ((UInt128)(key.Length + valueLength) << 96);
     }
 
     /// <summary>The length of the key and the value of a row.</summary>

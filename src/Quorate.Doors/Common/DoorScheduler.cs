@@ -38,7 +38,7 @@ internal class DoorScheduler : TimeProvider
     /// <summary>Waits. The caller continues on the thread of the timer.</summary>
     public Task DelayAsync(TimeSpan time, CancellationToken stop = default) => Task.Delay(time, this, stop);
 
-    /// <summary>Waits about this long between passes of background work; see <see cref="UpkeepTime"/>.</summary>
+    /// <summary>Waits about this long between passes of background work; see <see cref="CoalescingClock"/>.</summary>
     public Task NextPassAsync(TimeSpan period, CancellationToken stop) => Task.Delay(period, Upkeep, stop);
 
     /// <summary>Does it soon, never at once.</summary>
@@ -53,7 +53,7 @@ internal class DoorScheduler : TimeProvider
         public override DoorScheduler ForConnections =>
             time.Connections == time ? this : new OfNode(node, time.Connections);
 
-        private protected override TimeProvider Upkeep => time.Upkeep;
+        private protected override TimeProvider Upkeep => time.Coalescing;
 
         public override long GetTimestamp() => time.GetTimestamp();
 

@@ -50,8 +50,8 @@ internal abstract class KeyspaceHandle(ShardClient client, string name, int kind
     /// <summary>True if other members serve the keyspace and this member does not.</summary>
     public bool IsElsewhere => IsHeldByOthers(Node, Name);
 
-    /// <inheritdoc cref="INodeClient.HoldReason"/>
-    public string? HoldReason => Node.HoldReason;
+    /// <inheritdoc cref="INodeClient.StandbyWaitReason"/>
+    public string? HoldReason => Node.StandbyWaitReason;
 
     /// <summary>Stores this member's address in a shard. It is null if the door has no address to publish.</summary>
     public Func<ShardId, Task<bool>>? AddressPublisher { get; set; }
@@ -59,9 +59,9 @@ internal abstract class KeyspaceHandle(ShardClient client, string name, int kind
     /// <summary>True if other members serve a keyspace and this member does not. Only the first shard counts.</summary>
     public static bool IsHeldByOthers(INodeClient node, string keyspace)
     {
-        if (node.Calls is null) { return false; }
+        if (node.CallConnections is null) { return false; }
         ShardId shard = node.Keyspaces.Find(keyspace)?.Shard ?? node.ClusterShard;
-        return !node.Shows(shard) || (node.StandbyLag is not null && LeavesToFirstRegion(node, shard));
+        return !node.CanServe(shard) || (node.StandbyLag is not null && LeavesToFirstRegion(node, shard));
     }
 
     /// <summary>
@@ -84,7 +84,7 @@ internal abstract class KeyspaceHandle(ShardClient client, string name, int kind
     public void ReportDamage(CorruptFileException damage, ShardId? shard = null)
     {
         IEnumerable<ShardId> shards = shard is { } known ? [known] : [ShardId.First, .. Node.Keyspaces.Shards];
-        foreach (ShardId each in shards) { Node.Damaged(each, damage); }
+        foreach (ShardId each in shards) { Node.ReportCorruption(each, damage); }
     }
 
     /// <summary>True while a restore fills the keyspace, which clients cannot find meanwhile.</summary>
@@ -100,7 +100,8 @@ internal abstract class KeyspaceHandle(ShardClient client, string name, int kind
     }
 
     // A standby member's index waits for chunks, which can take longer than any request may.
-    private static bool LeavesToFirstRegion(INodeClient node, ShardId shard) => node.Volumes.GateOf(shard) is not null
-        && node.HoldersOf(shard).Any(member =>
+    private static bool LeavesToFirstRegion(
+        INodeClient node, ShardId shard) => node.Volumes.ChunkGateOf(shard) is not null
+        && node.NodesHosting(shard).Any(member =>
             member != node.Node && node.PlacementMap?.IsStandby(member) == false && node.IsConnectedTo(member));
 }

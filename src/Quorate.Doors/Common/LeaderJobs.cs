@@ -57,7 +57,7 @@ internal sealed class LeaderJobs(
                 _led[shard] = led = (status.Term, [.. jobsOf(map).Select(static job => new Worker(job))]);
             }
 
-            var now = new Moment(map, status.Applied, node.StatusOf(map.Shard)?.Applied, node.GivenUpMembers.Count);
+            var now = new Moment(map, status.Applied, node.StatusOf(map.Shard)?.Applied, node.LostMembers.Count);
             foreach (Worker worker in led.Workers)
             {
                 if (isSerial && !_lastRun.IsCompleted) { return; }
@@ -80,7 +80,10 @@ internal sealed class LeaderJobs(
         catch (CorruptFileException damage)
         {
             // A job may read any shard. Each checks whether it owns the file.
-            foreach (ShardId each in node.Keyspaces.Shards.Prepend(ShardId.First)) { node.Damaged(each, damage); }
+            foreach (ShardId each in node.Keyspaces.Shards.Prepend(ShardId.First))
+            {
+                node.ReportCorruption(each, damage);
+            }
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {

@@ -44,7 +44,7 @@ internal abstract class ShardObserver(INodeClient node, DoorScheduler scheduler)
         }
         catch (CorruptFileException damage)
         {
-            node.Damaged(shard, damage);
+            node.ReportCorruption(shard, damage);
         }
         catch (DiskException)
         {

@@ -26,7 +26,7 @@ internal sealed class SpareBuffers
     {
         if (length is <= RequestMemory.SmallBytes or > MaxBytes || length <= writer.Capacity) { return; }
         int size = (int)BitOperations.RoundUpToPowerOf2((uint)length);
-        Return(writer.Exchange(_shelves[IndexOf(size)].Take() ?? ByteArrays.AllocateUninitialized(size)));
+        Return(writer.SwapBuffer(_shelves[IndexOf(size)].Take() ?? ByteArrays.AllocateUninitialized(size)));
     }
 
     /// <summary>Empties a writer, and keeps its buffer if that is large. Nothing may refer to the buffer.</summary>
@@ -39,7 +39,7 @@ internal sealed class SpareBuffers
     public static byte[] Detach(ByteWriter writer)
     {
         writer.Clear();
-        return writer.Exchange(new byte[FirstBytes]);
+        return writer.SwapBuffer(new byte[FirstBytes]);
     }
 
     /// <summary>Keeps a buffer to which nothing refers any more, if it has one of the sizes that are reused.</summary>

@@ -121,7 +121,7 @@ internal abstract class ConnectionDoor<T>(ConnectionDoorOptions options) : IMovi
 
             // A starting member is not ready without its address.
             if (published == default && ++attempts <= QuickAttempts) { pause = TimeSpan.FromMilliseconds(10); }
-            await Task.Delay(pause, keyspace.Node.Time.Upkeep, Stops).ConfigureAwait(false);
+            await Task.Delay(pause, keyspace.Node.Time.Coalescing, Stops).ConfigureAwait(false);
         }
     }
 }

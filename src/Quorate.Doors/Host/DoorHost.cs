@@ -197,7 +197,7 @@ public sealed class DoorHost : IAsyncDisposable
     {
         try
         {
-            if (_threads is null || !connection.IsPlain) { return new StreamConnection(connection.Stream, connection.Socket); }
+            if (_threads is null || !connection.IsPlaintext) { return new StreamConnection(connection.Stream, connection.Socket); }
             var opened = new SocketConnection(connection.Socket, _bulkThreads ?? _threads, MemoryPool<byte>.Shared);
             opened.Start();
             return opened;

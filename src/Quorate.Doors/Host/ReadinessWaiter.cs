@@ -29,7 +29,7 @@ internal sealed class ReadinessWaiter(INodeClient node, IStartingMember member, 
                 : await TryConfirmAsync(readiness, keyspaces, stop).ConfigureAwait(false);
             ReadinessVerdict verdict = readiness.Decide(Facts(readiness, isConfirmed, time.GetElapsedTime(start)));
             foreach (ReadinessWarning warning in verdict.Warnings) { Log(warning); }
-            member.SetObjection(verdict.Objection);
+            member.SetObjection(verdict.NotReadyReason);
             if (verdict.Pause > TimeSpan.Zero) { await Task.Delay(verdict.Pause, time, stop).ConfigureAwait(false); }
         }
     }
@@ -37,7 +37,7 @@ internal sealed class ReadinessWaiter(INodeClient node, IStartingMember member, 
     private ReadinessFacts Facts(Readiness readiness, bool isConfirmed, TimeSpan now)
     {
         bool isAboutShard = readiness.Step == ReadinessStep.Shard;
-        IReadOnlyList<NodeId> holders = isAboutShard ? node.HoldersOf(readiness.Shard) : [];
+        IReadOnlyList<NodeId> holders = isAboutShard ? node.NodesHosting(readiness.Shard) : [];
         NodeId[] voters = isAboutShard && node.StatusOf(readiness.Shard) is { } status
             ? [.. status.Members.Select(static one => one.Node).Except(status.Learners)]
             : [];
@@ -53,9 +53,9 @@ internal sealed class ReadinessWaiter(INodeClient node, IStartingMember member, 
             Level = node.Level,
             IsAnyPeerDown = member.IsAnyPeerDown,
             Keyspaces = node.Keyspaces,
-            IsShardElsewhere = isAboutShard && node.BelongsElsewhere(readiness.Shard),
-            Holders = holders.Count,
-            ReachableHolders = holders.Count(node.IsConnectedTo),
+            IsShardRemote = isAboutShard && node.IsPlacedRemotely(readiness.Shard),
+            HostingMembers = holders.Count,
+            ReachableHostingMembers = holders.Count(node.IsConnectedTo),
             Voters = voters.Length,
             ReachableVoters = voters.Count(node.IsConnectedTo),
         };
@@ -64,7 +64,7 @@ internal sealed class ReadinessWaiter(INodeClient node, IStartingMember member, 
     private async ValueTask<bool> CatchUpAsync(CancellationToken stop)
     {
         // The default keyspace may have its replicas elsewhere. Other members then serve it for this one.
-        if (await node.IsElsewhereAsync(ShardId.First, ReadLevel.Linearizable, stop).ConfigureAwait(false) is true)
+        if (await node.ConfirmRemoteAsync(ShardId.First, ReadLevel.Linearizable, stop).ConfigureAwait(false) is true)
         {
             HasUsers = true;
         }
@@ -116,7 +116,7 @@ internal sealed class ReadinessWaiter(INodeClient node, IStartingMember member, 
 
     private async ValueTask<bool> ServesAsync(int position, ShardId shard, CancellationToken stop)
     {
-        if (node.Keyspaces.Find(shard) is not { } keyspace || node.BelongsElsewhere(shard)) { return false; }
+        if (node.Keyspaces.Find(shard) is not { } keyspace || node.IsPlacedRemotely(shard)) { return false; }
         using IReadView? view = await ReadAsync(shard, stop).ConfigureAwait(false);
         return view is not null && (shard != keyspace.Shard || member.IsAdvertised(position, keyspace, view));
     }

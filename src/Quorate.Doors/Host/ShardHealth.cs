@@ -13,13 +13,14 @@ internal static class ShardHealth
         if (keyspace.DataRole.IsRedundant)
         {
             int needed = Math.Max(keyspace.Quorums.Write, keyspace.Quorums.Read);
-            int serving = keyspace.RedundantShards.Count(shard => !keyspace.RoleOf(shard).IsFilling && !IsDown(shard));
+            int serving =
+                keyspace.RedundantShards.Count(shard => !keyspace.RoleOf(shard).IsCatchingUp && !IsDown(shard));
             return serving < needed ? $"only {serving} of the {needed} sites that W and R require can serve" : null;
         }
 
         return keyspace.AllShards.Where(shard => shard != keyspace.Shard && IsDown(shard))
             .Select(static shard => $"shard {shard.Value} has no reachable quorum").FirstOrDefault();
 
-        bool IsDown(ShardId shard) => node.HoldersOf(shard).Count > 0 && !node.ReachesQuorumOf(shard);
+        bool IsDown(ShardId shard) => node.NodesHosting(shard).Count > 0 && !node.ReachesQuorumOf(shard);
     }
 }

@@ -23,14 +23,14 @@ internal sealed class TlsHandshake
     public bool OffersTls13 { get; set; }
 
     /// <summary>Why it failed.</summary>
-    public TlsObjection Reason { get; private set; } =
+    public TlsRejection Reason { get; private set; } =
         new("tls-handshake", "the client disconnected or did not complete the handshake in time");
 
     /// <summary>Starts one: from here on it is <see cref="Current"/> of all that the caller calls.</summary>
     public static TlsHandshake Begin() => CurrentOne.Value = new TlsHandshake();
 
     /// <summary>The client's certificate is not taken.</summary>
-    public void Refused(TlsObjection objection) => Reason = objection;
+    public void Refused(TlsRejection objection) => Reason = objection;
 
     /// <summary>Kestrel's reason; one of ours goes before.</summary>
     /// <param name="exception">What it said.</param>

@@ -60,7 +60,7 @@ internal sealed class TlsLayer
         if (await FirstByte(connection) is not var (first, offersTls13)) { return; }
         if (first != HandshakeRecord)
         {
-            Report(connection, new TlsObjection(
+            Report(connection, new TlsRejection(
                 "plaintext-on-tls-port",
                 $"this port requires TLS ({port.Scheme}://), but the received data is not TLS"));
             if (isHttp && char.IsAsciiLetterUpper((char)first)) { await connection.Transport.Output.WriteAsync(NotTls.ToArray()); }
@@ -88,7 +88,7 @@ internal sealed class TlsLayer
         PipeReader input = connection.Transport.Input;
         CancellationToken stops =
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
-        using CancellationTokenSource patience = _clock.Limit(_timeout, stops);
+        using CancellationTokenSource patience = _clock.CreateTimeout(_timeout, stops);
         try
         {
             ReadResult read = await input.ReadAsync(patience.Token);
@@ -126,7 +126,7 @@ internal sealed class TlsLayer
         TlsHandshake.Current?.Done();
         bool isNewest = connection.Features.Get<ITlsHandshakeFeature>()?.Protocol == SslProtocols.Tls13;
         connection.Features.Set(new TlsVersion(isNewest ? "1.3" : "1.2"));
-        if (_keeper.Options.NamesUsers
+        if (_keeper.Options.UsesCommonNameAsUser
             && connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } certificate
             && CommonName.Of(certificate) is { } name)
         {
@@ -150,7 +150,7 @@ internal sealed class TlsLayer
         }
     }
 
-    private void Report(ConnectionContext connection, TlsObjection reason)
+    private void Report(ConnectionContext connection, TlsRejection reason)
     {
         if (!_limiter.MayWrite(reason.Kind, out long suppressed)) { return; }
         _log.Write(

@@ -9,7 +9,7 @@ internal sealed class BrokenLinks
     {
         HashSet<NodeId> reachable =
         [
-            .. facts.Placement.Nodes.Where(static one => one is { IsHeard: true, Traits.IsStandby: false })
+            .. facts.Placement.Nodes.Where(static one => one is { IsReachable: true, Traits.IsStandby: false })
                 .Select(static one => one.Node),
         ];
         IEnumerable<(NodeId, NodeId)> pairs =

@@ -18,12 +18,12 @@ internal static class ChunkSafety
     public static void Judge(SafetyFacts facts, PlacedGroup group, VerdictDraft draft)
     {
         ShardId volume = group.Shard.Shard;
-        if (!facts.Placement.Keyspaces.RoleOf(volume).KeepsFiles || ReplicaSafety.IsUnborn(facts, volume)) { return; }
+        if (!facts.Placement.Keyspaces.RoleOf(volume).StoresFiles || ReplicaSafety.IsUnborn(facts, volume)) { return; }
         if (!facts.Chunks.TryGetValue(volume, out HeldChunks[]? all))
         {
             draft.Limit(0, group.Voters.Where(facts.IsReachable));
             var unknown = new SafetyFinding(SafetyCheck.Chunks, SafetyLevel.Degraded, "the chunks of # are unknown");
-            draft.Add(volume, 1, "volume", unknown with { IsHealing = group.HasMajority });
+            draft.Add(volume, 1, "volume", unknown with { IsHealing = group.HasQuorum });
             return;
         }
 
@@ -85,7 +85,7 @@ internal static class ChunkSafety
 
         // The files on the old voters do not count after a switch, because the operator may turn that region off.
         int held = chunks.CountOn(Serves);
-        int wanted = chunks.Erasure.IsNone ? group.Shard.Copies : chunks.Erasure.Fragments;
+        int wanted = chunks.Erasure.IsNone ? group.Shard.ReplicationFactor : chunks.Erasure.Fragments;
         if (wanted == 0) { wanted = facts.FullMembers.Count(); }
         if (held >= wanted) { return null; }
         NodeId[] voters = [.. group.Voters.Where(Serves)];
@@ -94,7 +94,7 @@ internal static class ChunkSafety
         if (chunks.Erasure.IsNone && 2 * held > wanted && held + arriving >= wanted) { return null; }
         return Of(SafetyLevel.Degraded, "copies or fragments are missing for #") with
         {
-            IsHealing = group.HasMajority && held < voters.Length
+            IsHealing = group.HasQuorum && held < voters.Length
                 && (lacking.Length == 0 || !lacking.All(HasDiskProblem)),
             Receivers = [.. lacking],
         };

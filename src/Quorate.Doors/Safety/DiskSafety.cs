@@ -10,7 +10,7 @@ internal static class DiskSafety
     public static bool HasProblem(SafetyFacts facts, NodeId member) =>
         facts.Reports?.GetValueOrDefault(member) is { } report
             ? report.DiskProblem.Length > 0
-            : facts.Placement.Nodes.Any(one => one.Node == member && one is { IsHeard: true, RefusesWrites: true });
+            : facts.Placement.Nodes.Any(one => one.Node == member && one is { IsReachable: true, RefusesWrites: true });
 
     /// <summary>Why a working member is needed for a quorum beside such disks; null if it is not.</summary>
     public static string? AgainstRemoval(SafetyFacts facts, NodeId member)
@@ -19,7 +19,8 @@ internal static class DiskSafety
         PlacementReport map = facts.Placement;
         string[] failing =
         [
-            .. from voters in map.Groups().Where(static one => !one.IsCovered).Select(static one => one.Voters)
+            .. from voters in map.Groups().Where(static one => !one.IsKeyspaceAvailable).Select(
+                static one => one.Voters)
                    .Append(map.Voters)
                where voters.Contains(member)
                let staying = voters.Remove(member)

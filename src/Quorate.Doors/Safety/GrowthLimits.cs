@@ -23,10 +23,10 @@ internal sealed class GrowthLimits(SafetyFacts facts, VerdictDraft draft)
 
     private readonly PlacementReport _map = facts.Placement;
     private readonly NodeFacts[] _members = [.. facts.FullMembers];
-    private readonly Dictionary<ShardId, (NodeId Leader, long Bytes)> _held = facts.Placement.Held();
+    private readonly Dictionary<ShardId, (NodeId Leader, long Bytes)> _held = facts.Placement.LeadersAndSizes();
 
     /// <summary>True if a finding may name this shard, so its member must report whether it would split.</summary>
-    public static bool MayName(HeldShard held, NodeLoad load) => held.RecentRate >= BusyBytesPerSecond / 4
+    public static bool MayName(ReplicaLoad held, NodeLoad load) => held.RecentRate >= BusyBytesPerSecond / 4
         || held.Bytes >= NotableBytes || (load.TotalBytes > 0 && held.Bytes >= load.TotalBytes / DiskParts / 2);
 
     public void Judge()
@@ -54,7 +54,7 @@ internal sealed class GrowthLimits(SafetyFacts facts, VerdictDraft draft)
         [
             .. _map.Keyspaces.All.Prepend(Catalog.DefaultKeyspace)
                 .Where(one => !one.DataRole.IsRedundant)
-                .Where(one => _map.Table.Find(one.PlacedShards.FirstOrDefault()) is { Copies: 0 })
+                .Where(one => _map.Table.Find(one.PlacedShards.FirstOrDefault()) is { ReplicationFactor: 0 })
                 .Where(one => ReplicasFor(one) < members && ReplicasFor(one) <= _members.Length)
                 .OrderByDescending(one => one.Shards.Sum(BytesOf)),
         ];
@@ -73,7 +73,8 @@ internal sealed class GrowthLimits(SafetyFacts facts, VerdictDraft draft)
         }
 
         long shared = _map.Table.All
-            .Where(one => (one.Copies == 0 || one.Copies >= _members.Length) && RoleOf(one).Erasure.IsNone)
+            .Where(one =>
+                (one.ReplicationFactor == 0 || one.ReplicationFactor >= _members.Length) && RoleOf(one).Erasure.IsNone)
             .Sum(one => BytesOf(one.Shard));
         if (shared >= disk / 2)
         {
@@ -90,11 +91,11 @@ internal sealed class GrowthLimits(SafetyFacts facts, VerdictDraft draft)
         foreach (ShardPlacements shard in _map.Table.All.OrderByDescending(one => BytesOf(one.Shard)))
         {
             (ShardRole role, long bytes) = (RoleOf(shard), BytesOf(shard.Shard));
-            if (role.KeepsFiles || SettledKeyspaceOf(shard.Shard) is not { } keyspace) { continue; }
-            long disk = SmallestDisk(_members.Where(member => shard.On(member.Node) is not null));
+            if (role.StoresFiles || SettledKeyspaceOf(shard.Shard) is not { } keyspace) { continue; }
+            long disk = SmallestDisk(_members.Where(member => shard.DesiredOn(member.Node) is not null));
             bool isLarge = bytes > LargeBytes && keyspace.AutoSplit.Bytes == 0;
-            bool leavesMembersIdle = role.IsWhole && bytes >= NotableBytes && 3 * bytes > 2 * total
-                && shard.Copies > 0 && _members.Length > Math.Max(Replicas, shard.Copies);
+            bool leavesMembersIdle = role.IsOnlyDataShard && bytes >= NotableBytes && 3 * bytes > 2 * total
+                && shard.ReplicationFactor > 0 && _members.Length > Math.Max(Replicas, shard.ReplicationFactor);
             string? limit = bytes >= disk / DiskParts ? $"and must fit on a disk of {Size(disk)}"
                 : isLarge ? "so its repair takes long"
                 : leavesMembersIdle ? "which is most of the data, so members without it add little capacity"
@@ -118,7 +119,7 @@ internal sealed class GrowthLimits(SafetyFacts facts, VerdictDraft draft)
         NodeFacts leader = _members.MaxBy(one => rates[one.Node])!;
         (long rate, long total) = (rates[leader.Node], rates.Values.Sum());
         if (rate < BusyBytesPerSecond || 3 * rate <= 2 * total) { return; }
-        HeldShard busiest = Led(leader).MaxBy(static held => held.RecentRate);
+        ReplicaLoad busiest = Led(leader).MaxBy(static held => held.RecentRate);
         if (SettledKeyspaceOf(busiest.Shard) is not { } keyspace) { return; }
         string problem = $"member {facts.NameOf(leader.Node)} leads {100 * rate / total} % of all writes";
         (string, string) division = Division(keyspace, busiest.Shard, shards: 0);
@@ -142,7 +143,7 @@ internal sealed class GrowthLimits(SafetyFacts facts, VerdictDraft draft)
             isUrgent: true, problem,
             moves.FirstOrDefault() is { } move ? ("to share them", move) : division);
 
-        static IEnumerable<HeldShard> Led(NodeFacts member) =>
+        static IEnumerable<ReplicaLoad> Led(NodeFacts member) =>
             (member.Load?.Shards ?? []).Where(static held => held is { IsLeader: true, Volume: null });
     }
 
@@ -154,7 +155,7 @@ internal sealed class GrowthLimits(SafetyFacts facts, VerdictDraft draft)
         string? obstacle = kind.Slots is null ? $"{kind.Name} keyspaces stay on one shard"
             : keyspace.DataRole.IsRedundant ? "an available keyspace cannot be sharded"
             : isCache ? "a cache cannot be split"
-            : keyspace.DataRole.IsWhole && _map.Keyspaces.Told.Contains(keyspace.Name)
+            : keyspace.DataRole.IsOnlyDataShard && _map.Keyspaces.CdcKeyspaces.Contains(keyspace.Name)
                 ? "its change topic needs one shard"
             : null;
         if (obstacle is not null)
@@ -193,7 +194,7 @@ internal sealed class GrowthLimits(SafetyFacts facts, VerdictDraft draft)
 
     // A keyspace that is being restored or divided would refuse the command, and may not need it afterwards.
     private Keyspace? SettledKeyspaceOf(ShardId shard) => shard == ShardId.First ? Catalog.DefaultKeyspace
-        : _map.Keyspaces.Find(shard) is { IsRestoring: false, WantedShards: 0, Splitting: null } found ? found
+        : _map.Keyspaces.Find(shard) is { IsRestoring: false, TargetShardCount: 0, ActiveSplit: null } found ? found
         : null;
 
     private string TitleOf(ShardId shard) => $"shard {shard.Value} ({facts.KeyspaceOf(shard)})";

@@ -31,7 +31,7 @@ internal static class ReplicaSafety
         (PlacementReport map, ShardId shard) = (facts.Placement, group.Shard.Shard);
         ShardRole role = map.Keyspaces.RoleOf(shard);
         NodeId[] current = CurrentVoters(facts, group);
-        bool hasQuorum = group.HasMajority && !IsStuckInChange(facts, group);
+        bool hasQuorum = group.HasQuorum && !IsStuckInChange(facts, group);
         if (!role.IsRedundant)
         {
             int tolerance = hasQuorum ? FaultTolerance.OfQuorum(group.Voters.Length, current.Length) : 0;
@@ -41,9 +41,9 @@ internal static class ReplicaSafety
             if (!hasQuorum) { Add(SafetyLevel.Critical, "there is no quorum for #", isHealing: false, []); }
         }
 
-        if (!group.HasMajority) { return; }
-        NodeId[] coming = [.. group.Coming.Where(facts.IsReachable)];
-        if (group.IsShort && !role.IsFilling)
+        if (!group.HasQuorum) { return; }
+        NodeId[] coming = [.. group.Joining.Where(facts.IsReachable)];
+        if (group.IsUnderReplicated && !role.IsCatchingUp)
         {
             bool isHealing = coming.Any(member => facts.FullMembers.Any(full => full.Node == member))
                 || map.Plan.Steps.Any(step => step.Shard == shard);
@@ -59,13 +59,13 @@ internal static class ReplicaSafety
         NodeId[] behind =
         [
             .. group.Voters.Where(voter => Works(facts, voter) && !facts.IsDamaged(voter, shard)).Except(current)
-                .Except(group.Going),
+                .Except(group.Leaving),
         ];
         if (behind.Length > 0)
         {
             Add(SafetyLevel.Degraded, "replicas are catching up in #", isHealing: true, behind);
         }
-        else if (current.Except(group.Going).Any(voter => facts.ReplicaOn(voter, shard) is { HasLeader: false }))
+        else if (current.Except(group.Leaving).Any(voter => facts.ReplicaOn(voter, shard) is { HasLeader: false }))
         {
             Add(SafetyLevel.Degraded, "replicas know no leader in #", isHealing: true, []);
         }
@@ -102,13 +102,13 @@ internal static class ReplicaSafety
     /// <summary>True while the shard's data is still in a backup, or in the shard that is being split.</summary>
     public static bool IsUnborn(SafetyFacts facts, ShardId shard) =>
         facts.Placement.Keyspaces.Find(shard) is { } keyspace
-        && (keyspace.IsRestoring || keyspace.RoleOf(shard).IsPlanned);
+        && (keyspace.IsRestoring || keyspace.RoleOf(shard).IsPendingSplit);
 
     // A move can finish at any moment, even onto a member that has just failed. So a smaller target counts already.
     private static void LimitByMove(SafetyFacts facts, PlacedGroup group, VerdictDraft draft)
     {
         NodeId[] target =
-            [.. group.Shard.Wanted.Where(static one => one.Part == ReplicaPart.Voter).Select(static one => one.Node)];
+            [.. group.Shard.Desired.Where(static one => one.Role == ReplicaRole.Voter).Select(static one => one.Node)];
         if (target.Length == 0 || target.Length >= group.Voters.Length) { return; }
         draft.Limit(FaultTolerance.OfQuorum(target.Length, target.Length), target.Where(one => Works(facts, one)));
     }
@@ -116,7 +116,7 @@ internal static class ReplicaSafety
     // Once the removal of a voter has begun, an election needs a quorum of the voters that stay too.
     private static bool IsStuckInChange(SafetyFacts facts, PlacedGroup group)
     {
-        NodeId[] staying = [.. group.Voters.Except(group.Going)];
+        NodeId[] staying = [.. group.Voters.Except(group.Leaving)];
         return staying.Length > 0 && 2 * staying.Count(facts.IsReachable) <= staying.Length
             && group.Voters.Where(facts.IsReachable)
                 .All(voter => facts.ReplicaOn(voter, group.Shard.Shard) is { HasLeader: false });

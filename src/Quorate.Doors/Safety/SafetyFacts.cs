@@ -110,7 +110,7 @@ internal sealed record SafetyFacts(PlacementReport Placement)
 
     public bool IsMember(NodeId id) => Placement.Nodes.Any(member => member.Node == id);
 
-    public bool IsReachable(NodeId id) => Placement.Nodes.Any(member => member.Node == id && member.IsHeard);
+    public bool IsReachable(NodeId id) => Placement.Nodes.Any(member => member.Node == id && member.IsReachable);
 
     public bool IsDamaged(NodeId member, ShardId shard) =>
         Reports?.GetValueOrDefault(member)?.Damaged.Contains(shard) == true;
@@ -123,8 +123,8 @@ internal sealed record SafetyFacts(PlacementReport Placement)
     /// <summary>The seconds that a standby member is behind, with its chunks; infinite if that is unknown.</summary>
     public double LagOf(NodeId standby) => Reports?.GetValueOrDefault(standby) is not { } report
         ? double.PositiveInfinity
-        : Placement.Table.All.Where(shard => Placement.Keyspaces.RoleOf(shard.Shard).KeepsFiles)
-            .Where(volume => Placement.Standby.ReliesOn(standby, volume.Shard))
+        : Placement.Table.All.Where(shard => Placement.Keyspaces.RoleOf(shard.Shard).StoresFiles)
+            .Where(volume => Placement.Standby.IsEstablishedOn(standby, volume.Shard))
             .Select(volume => ReplicaOn(standby, volume.Shard)?.Lag ?? double.PositiveInfinity)
             .Append(report.StandbyLag).Max();
 

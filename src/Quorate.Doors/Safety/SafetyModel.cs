@@ -62,9 +62,9 @@ internal static class SafetyModel
             {
                 Add(SafetyLevel.Degraded, $"member {name} is still a learner; start and promote it, or remove it");
             }
-            else if (!member.IsHeard)
+            else if (!member.IsReachable)
             {
-                bool isEmpty = !map.Voters.Contains(member.Node) && map.CopiesOn(member.Node) == 0;
+                bool isEmpty = !map.Voters.Contains(member.Node) && map.ReplicaCountOn(member.Node) == 0;
                 Add(isEmpty ? SafetyLevel.Warning : SafetyLevel.Degraded, $"member {name} is unreachable");
             }
             else if (facts.Reports?.ContainsKey(member.Node) == false)
@@ -83,7 +83,8 @@ internal static class SafetyModel
 
         if (map.Nodes.Any(static member => member.Traits.Standby is StandbyRole.Promoting or StandbyRole.Demoting))
         {
-            Add(SafetyLevel.Degraded, "a switch of regions is in progress", facts.StandbyMembers.All(m => m.IsHeard));
+            Add(SafetyLevel.Degraded, "a switch of regions is in progress",
+                facts.StandbyMembers.All(m => m.IsReachable));
         }
 
         void Add(SafetyLevel level, string text, bool isHealing = false) =>
@@ -92,7 +93,7 @@ internal static class SafetyModel
 
     private static void JudgeSpace(SafetyFacts facts, VerdictDraft draft)
     {
-        foreach (NodeFacts member in facts.Placement.Nodes.Where(static member => member.IsHeard))
+        foreach (NodeFacts member in facts.Placement.Nodes.Where(static member => member.IsReachable))
         {
             string name = facts.NameOf(member.Node);
             if (facts.Reports?.GetValueOrDefault(member.Node)?.DiskProblem is [_, ..] problem)

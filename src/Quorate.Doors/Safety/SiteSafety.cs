@@ -13,7 +13,7 @@ internal static class SiteSafety
         {
             PlacedGroup[] sites = [.. keyspace.RedundantShards.Where(placed.ContainsKey).Select(one => placed[one])];
             PlacedGroup[] serving =
-                [.. sites.Where(site => site.HasMajority && !keyspace.RoleOf(site.Shard.Shard).IsFilling)];
+                [.. sites.Where(site => site.HasQuorum && !keyspace.RoleOf(site.Shard.Shard).IsCatchingUp)];
             Limit(facts, keyspace, serving, draft);
             foreach (PlacedGroup site in sites)
             {
@@ -25,15 +25,15 @@ internal static class SiteSafety
 
     private static SafetyFinding? FindingOf(SafetyFacts facts, Keyspace keyspace, PlacedGroup site, int serving)
     {
-        if (!site.HasMajority)
+        if (!site.HasQuorum)
         {
-            SafetyFinding down = site.IsCovered
+            SafetyFinding down = site.IsKeyspaceAvailable
                 ? new(SafetyCheck.Sites, SafetyLevel.Degraded, "# cannot serve")
                 : new(SafetyCheck.Sites, SafetyLevel.Critical, "# cannot serve, and too few others are left");
             return down with { IsHealing = facts.Placement.RebuildsSiteOf(keyspace) };
         }
 
-        if (keyspace.RoleOf(site.Shard.Shard).IsFilling)
+        if (keyspace.RoleOf(site.Shard.Shard).IsCatchingUp)
         {
             return new(SafetyCheck.Sites, SafetyLevel.Degraded, "the other sites are still filling #")
             {

@@ -38,7 +38,8 @@ internal static class StandbySafety
         string[] lacking =
         [
             .. facts.Placement.Table.All.Select(static one => one.Shard)
-                .Where(one => layout.HoldersOf(one).Count < layout.FactorOf(one)).Select(facts.KeyspaceOf).Distinct(),
+                .Where(one => layout.AssignedMembersOf(one).Count < layout.ReplicationFactorOf(one)).Select(
+                    facts.KeyspaceOf).Distinct(),
         ];
         if (lacking.Length > 0)
         {
@@ -46,12 +47,13 @@ internal static class StandbySafety
                 + "disk space or standby members";
         }
 
-        Dictionary<ShardId, (NodeId Leader, long Bytes)> sizes = facts.Placement.Held();
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> sizes = facts.Placement.LeadersAndSizes();
         foreach (NodeFacts member in facts.StandbyMembers)
         {
             if (member.Load is not { TotalBytes: > 0 } load) { continue; }
             long needed =
-                sizes.Where(one => layout.HoldersOf(one.Key).Contains(member.Node)).Sum(static one => one.Value.Bytes);
+                sizes.Where(one => layout.AssignedMembersOf(one.Key).Contains(member.Node)).Sum(
+                    static one => one.Value.Bytes);
             long room = load.FreeBytes + load.Shards.Sum(static held => held.Bytes);
             if (room >= needed) { continue; }
             yield return $"the standby member {facts.NameOf(member.Node)} has room for {room >> 20} MiB, but the "
@@ -86,15 +88,17 @@ internal static class StandbySafety
         string[] cut =
         [
             .. (facts.Reports?.GetValueOrDefault(member.Node)?.Disconnected ?? [])
-                .Where(other => facts.FullMembers.Any(full => full.Node == other && full.IsHeard)).Select(facts.NameOf),
+                .Where(other => facts.FullMembers.Any(full => full.Node == other && full.IsReachable)).Select(
+                    facts.NameOf),
         ];
-        if (!member.IsHeard) { Add(SafetyLevel.Degraded, "is unreachable"); }
+        if (!member.IsReachable) { Add(SafetyLevel.Degraded, "is unreachable"); }
         else if (facts.Reports is null) { Add(SafetyLevel.Warning, "reports its lag only as a metric in an upgrade"); }
         else if (cut.Length > 0) { Add(SafetyLevel.Degraded, $"cannot reach {VerdictDraft.List(cut)}"); }
         else if (double.IsInfinity(lag)) { Add(SafetyLevel.Degraded, "has not caught up yet", isHealing: true); }
         else if (lag > facts.MaxLag) { Add(SafetyLevel.Degraded, $"is {lag:0} s behind", isHealing: true); }
 
-        if (member.Traits.Zone.Split('/')[0] is [_, ..] region && facts.FullMembers.All(one => one.Traits.IsIn(region)))
+        if (member.Traits.Zone.Split('/')[0] is [_, ..] region
+            && facts.FullMembers.All(one => one.Traits.IsInRegion(region)))
         {
             Add(
                 SafetyLevel.Warning,

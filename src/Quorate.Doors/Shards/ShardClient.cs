@@ -40,7 +40,7 @@ internal sealed class ShardClient(INodeClient node, string door)
     public static ShardClient ForAnyMember(INodeClient node, string door) => new(node, door) { _isForAnyMember = true };
 
     /// <summary>True if requests for a shard go to other members. A member that serves clients has the first.</summary>
-    public bool IsAway(ShardId shard) => !node.Shows(shard) && node.ShardCalls is not null
+    public bool IsAway(ShardId shard) => !node.CanServe(shard) && node.ShardCalls is not null
         && (_isForAnyMember || (node.Keyspaces.Find(shard) is { } keyspace && keyspace.Shard != shard));
 
     /// <summary>Proposes a command to any shard. It is never sent again after an unknown outcome.</summary>
@@ -122,7 +122,7 @@ internal sealed class ShardClient(INodeClient node, string door)
         }
         catch (IOException failure) when (failure is CorruptFileException or DiskException)
         {
-            if (failure is CorruptFileException damage) { node.Damaged(shard, damage); }
+            if (failure is CorruptFileException damage) { node.ReportCorruption(shard, damage); }
             return new(RequestOutcome.NoShard, default) { Times = read.Times, Failure = failure };
         }
     }
@@ -141,7 +141,7 @@ internal sealed class ShardClient(INodeClient node, string door)
         try
         {
             ShardRequest request = RequestOf(shard, query);
-            return query.ResultOf(await calls.AskMemberAsync(member, request, stop).ConfigureAwait(false));
+            return query.ResultOf(await calls.CallMemberAsync(member, request, stop).ConfigureAwait(false));
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -158,7 +158,7 @@ internal sealed class ShardClient(INodeClient node, string door)
         ShardId shard, ShardQuery<T> query, NodeId preferred, CancellationToken stop)
     {
         (QueryResult<T> Result, NodeId Member) last = (new(RequestOutcome.NoShard, default), default);
-        foreach (NodeId member in node.HoldersOf(shard).OrderBy(member => member != preferred))
+        foreach (NodeId member in node.NodesHosting(shard).OrderBy(member => member != preferred))
         {
             if (member == node.Node || !node.IsConnectedTo(member)) { continue; }
             last = (await QueryMemberAsync(member, shard, query, stop).ConfigureAwait(false), member);
@@ -173,7 +173,7 @@ internal sealed class ShardClient(INodeClient node, string door)
     /// <returns>Null if this member holds the shard. Nothing has happened then.</returns>
     public ValueTask<ProposeResult?> ForwardAsync(
         ShardId shard, ReadOnlyMemory<byte> request, Func<int, bool>? admitsReply, CancellationToken stop) =>
-        SearchAsync(new(door, shard, request, ChangesNothing: true) { AdmitsReply = admitsReply }, stop);
+        SearchAsync(new(door, shard, request, IsRetryable: true) { AdmitsReply = admitsReply }, stop);
 
     /// <summary>Answers the request of another member. It declines one that is unknown or malformed.</summary>
     public ValueTask<ProposeResult> AnswerAsync<TContext>(
@@ -243,9 +243,9 @@ internal sealed class ShardClient(INodeClient node, string door)
     {
         for (int search = 1; ; search++)
         {
-            ProposeResult? answer = await node.ShardCalls!.AskAsync(request, stop).ConfigureAwait(false);
+            ProposeResult? answer = await node.ShardCalls!.CallShardAsync(request, stop).ConfigureAwait(false);
             bool awaitsSplit = answer is { Outcome: RequestOutcome.NoShard } && !_isForAnyMember
-                && node.Keyspaces.Find(request.Shard)?.Splitting?.Child.Shard == request.Shard;
+                && node.Keyspaces.Find(request.Shard)?.ActiveSplit?.Child.Shard == request.Shard;
             if (!awaitsSplit || search == MaxSearches) { return answer; }
         }
     }

@@ -220,10 +220,10 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
 
     private void Go(uint events)
     {
-        if ((events & (SocketCalls.Writable | SocketCalls.Broken)) != 0) { _isWritable.TrySetResult(); }
-        if ((events & SocketCalls.Ended) != 0) { _isEnding = true; }
+        if ((events & (SocketCalls.Writable | SocketCalls.ErrorOrHangUp)) != 0) { _isWritable.TrySetResult(); }
+        if ((events & SocketCalls.PeerClosed) != 0) { _isEnding = true; }
         if (_isEnding) { _turn?.NoteClientEnded(); }
-        if ((events & (SocketCalls.Readable | SocketCalls.Ended | SocketCalls.Broken)) != 0 && _isStarted && !_isPaused && !Volatile.Read(ref _hasEnded)) { Receive(); }
+        if ((events & (SocketCalls.Readable | SocketCalls.PeerClosed | SocketCalls.ErrorOrHangUp)) != 0 && _isStarted && !_isPaused && !Volatile.Read(ref _hasEnded)) { Receive(); }
     }
 
     // Nobody tells again of what is left, so all is read; but others must have their turn soon, and what the thread owes the node must not wait for this client.
@@ -232,7 +232,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         int most = _receivesBursts ? MaxBurstBytes / _burstBytes : MostReceivesAtOnce;
         try
         {
-            for (int spent = 0; spent == 0 || (spent < most && !DoorThread.IsOwing);)
+            for (int spent = 0; spent == 0 || (spent < most && !DoorThread.HasClaimedWork);)
             {
                 bool isLarge = _expectsMuch && MayReceiveLarge;
                 if (!TryReceive(isLarge)) { return; }
@@ -461,7 +461,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
             }
 
             _next = (action, state);
-            if (followsAnswers && InlineReplies.TryFollow(this)) { return; }
+            if (followsAnswers && InlineReplies.TryRunAfterReplies(this)) { return; }
             System.Threading.ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
         }
 

@@ -30,7 +30,7 @@ internal sealed class SocketThreads : IDisposable
 {
     /// <summary>Threads that wait for sockets or serve them.</summary>
     public static readonly int Places = Math.Max(1, ServerThreads.Cores / 2);
-    private const uint AllChanges = SocketCalls.Readable | SocketCalls.Writable | SocketCalls.Ended | SocketCalls.Changes;
+    private const uint AllChanges = SocketCalls.Readable | SocketCalls.Writable | SocketCalls.PeerClosed | SocketCalls.EdgeTriggered;
     private const int MostAtOnce = 64; // Sockets that a thread takes: what they ask for is one batch for the node.
     private const string TaskName = "sockets";
     private static readonly TimeSpan StallPeriod = TimeSpan.FromMilliseconds(250);
@@ -42,8 +42,8 @@ internal sealed class SocketThreads : IDisposable
     [ThreadStatic]
     private static Queue<(uint Events, long Id, IServedSocket Socket)>? _taken; // What this thread has yet to serve.
 
-    private readonly SafeFileHandle _poll = SocketCalls.NewPoll();
-    private readonly SafeFileHandle _end = SocketCalls.NewSignal();
+    private readonly SafeFileHandle _poll = SocketCalls.NewEpoll();
+    private readonly SafeFileHandle _end = SocketCalls.NewEventFd();
     private readonly ConcurrentDictionary<long, IServedSocket> _sockets = new();
     private readonly SleepingSemaphore _places = new(Places);
     private readonly List<Thread> _threads = []; // Its own lock.
@@ -88,7 +88,7 @@ internal sealed class SocketThreads : IDisposable
         _sockets[id] = socket;
         try
         {
-            SocketCalls.AddTo(_poll, socket.Handle, AllChanges, id);
+            SocketCalls.Register(_poll, socket.Handle, AllChanges, id);
         }
         catch
         {
@@ -108,7 +108,7 @@ internal sealed class SocketThreads : IDisposable
         if (_isEnding) { return; }
         _isEnding = true;
         _stallChecks.Dispose();
-        SocketCalls.AddTo(_poll, _end, SocketCalls.Readable, 0); // Wakes all of them.
+        SocketCalls.Register(_poll, _end, SocketCalls.Readable, 0); // Wakes all of them.
         Thread[] threads;
         lock (_threads) { threads = [.. _threads]; }
         _places.Release(threads.Length);
@@ -123,7 +123,7 @@ internal sealed class SocketThreads : IDisposable
 
     private void Run()
     {
-        DoorThread.Lend(GiveUpPlace);
+        DoorThread.AllowInlineWork(GiveUpPlace);
         Span<(uint Events, long Id)> found = stackalloc (uint, long)[MostAtOnce];
         Queue<(uint Events, long Id, IServedSocket Socket)> taken = _taken = new(MostAtOnce);
         while (true)
@@ -137,7 +137,7 @@ internal sealed class SocketThreads : IDisposable
 
             if (_isEnding) { return; }
             Interlocked.Increment(ref _idle);
-            int count = SocketCalls.Next(_poll, found);
+            int count = SocketCalls.WaitForEvents(_poll, found);
             Interlocked.Decrement(ref _idle);
             foreach ((uint events, long id) in found[..count])
             {
@@ -152,7 +152,7 @@ internal sealed class SocketThreads : IDisposable
                 catch (Exception e) when (Supervisor != Supervisor.None) { Supervisor.Report(TaskName, e); }
             }
 
-            DoorThread.DoOwed();
+            DoorThread.RunClaimedWork();
             if (additions != _additions) { ReturnExtraPlace(); }
         }
     }
@@ -186,7 +186,7 @@ internal sealed class SocketThreads : IDisposable
         {
             try
             {
-                SocketCalls.Repeat(_poll, next.Socket.Handle, AllChanges, next.Id);
+                SocketCalls.Rearm(_poll, next.Socket.Handle, AllChanges, next.Id);
             }
             catch (ObjectDisposedException)
             {
@@ -204,7 +204,7 @@ internal sealed class SocketThreads : IDisposable
     {
         lock (_threads)
         {
-            if (_threads.Count >= ServerThreads.MaxAtSockets || _isEnding) { return; }
+            if (_threads.Count >= ServerThreads.MaxSocketThreads || _isEnding) { return; }
             var thread = new Thread(Run) { IsBackground = true, Name = _name };
             try
             {

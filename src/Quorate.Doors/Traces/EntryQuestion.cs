@@ -38,14 +38,14 @@ internal static class EntryQuestion
     /// <summary>Answers it; null if that was not the question.</summary>
     /// <param name="question">The bytes that came.</param>
     /// <param name="moments">Knows this node's stamps.</param>
-    public static byte[]? Answer(ReadOnlySpan<byte> question, Func<ImmutableArray<(ShardId Shard, LogIndex Entry)>, Task<ImmutableArray<EntryMoments>>> moments)
+    public static byte[]? Answer(ReadOnlySpan<byte> question, Func<ImmutableArray<(ShardId Shard, LogIndex Entry)>, Task<ImmutableArray<EntryTimestamps>>> moments)
     {
         var reader = new ByteReader(question);
         if (reader.U8() != Kind || reader.U8() != Format) { return null; }
         ImmutableArray<(ShardId, LogIndex)>.Builder entries = ImmutableArray.CreateBuilder<(ShardId, LogIndex)>();
         while (reader.Remaining > 0 && entries.Count < MostEntries) { entries.Add((new(reader.VarUInt()), new(reader.VarUInt()))); }
         if (!reader.AtEnd) { return null; }
-        Task<ImmutableArray<EntryMoments>> looking = moments(entries.ToImmutable());
+        Task<ImmutableArray<EntryTimestamps>> looking = moments(entries.ToImmutable());
         if (Task.WaitAny([looking], Patience) != 0 || !looking.IsCompletedSuccessfully) { return []; }
 
         ClockLook now = ClockLook.Now();
@@ -53,9 +53,9 @@ internal static class EntryQuestion
         answer.U8(Kind);
         answer.U8(Format);
         answer.U64((ulong)now.Unix);
-        foreach (EntryMoments entry in looking.Result)
+        foreach (EntryTimestamps entry in looking.Result)
         {
-            foreach (long stamp in (ReadOnlySpan<long>)[entry.Logged, entry.Synced, entry.Agreed, entry.Applied]) { answer.VarUInt(stamp == 0 ? 0 : (ulong)Math.Max(1, now.Since(stamp))); }
+            foreach (long stamp in (ReadOnlySpan<long>)[entry.Appended, entry.Synced, entry.Committed, entry.Applied]) { answer.VarUInt(stamp == 0 ? 0 : (ulong)Math.Max(1, now.Since(stamp))); }
         }
 
         return answer.ToArray();
@@ -66,7 +66,8 @@ internal static class EntryQuestion
     /// <param name="entries">How many were asked for.</param>
     /// <param name="asked">When the question went.</param>
     /// <param name="answered">When the answer came.</param>
-    public static ImmutableArray<EntryMoments> Read(ReadOnlySpan<byte> answer, int entries, long asked, long answered)
+    public static ImmutableArray<EntryTimestamps> Read(
+        ReadOnlySpan<byte> answer, int entries, long asked, long answered)
     {
         var reader = new ByteReader(answer);
         if (reader.U8() != Kind || reader.U8() != Format) { return []; }
@@ -75,7 +76,7 @@ internal static class EntryQuestion
         long clock = (long)(reader.U64() & long.MaxValue);
         long way = (answered - asked) / 2;
         long now = Math.Abs(clock - asked - way) <= way ? clock : asked + way;
-        ImmutableArray<EntryMoments>.Builder moments = ImmutableArray.CreateBuilder<EntryMoments>(entries);
+        ImmutableArray<EntryTimestamps>.Builder moments = ImmutableArray.CreateBuilder<EntryTimestamps>(entries);
         for (int i = 0; i < entries; i++) { moments.Add(new(Moment(ref reader), Moment(ref reader), Moment(ref reader), Moment(ref reader))); }
         return reader.AtEnd ? moments.MoveToImmutable() : [];
 

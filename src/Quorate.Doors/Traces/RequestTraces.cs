@@ -86,7 +86,7 @@ public sealed class RequestTraces(INodeClient node, Func<IReadOnlyList<ReportedN
     {
         IReadOnlyList<ReportedNode> all = members();
         (ShardId, LogIndex)[] entries = [.. requests.Select(EntryOf).Where(static entry => entry.Entry != LogIndex.Zero).Distinct()];
-        (ReportedNode Node, Dictionary<(ShardId, LogIndex), EntryMoments> Moments)[] told = await Task.WhenAll(all.Select(member => Task.Run(() => (member, Ask(member, entries))))).ConfigureAwait(false);
+        (ReportedNode Node, Dictionary<(ShardId, LogIndex), EntryTimestamps> Moments)[] told = await Task.WhenAll(all.Select(member => Task.Run(() => (member, Ask(member, entries))))).ConfigureAwait(false);
         ClockLook clock = ClockLook.Now();
         return [.. requests.Select(Make)];
 
@@ -96,7 +96,7 @@ public sealed class RequestTraces(INodeClient node, Func<IReadOnlyList<ReportedN
             bool Leads(ReportedNode member) => leader != NodeId.None && (member.IsSelf ? leader == node.Node : leader == member.Address?.Node);
             IEnumerable<TracePart> parts = told.OrderByDescending(static one => one.Node.IsSelf).SelectMany(one =>
             {
-                EntryMoments moments = one.Moments.GetValueOrDefault(EntryOf(request));
+                EntryTimestamps moments = one.Moments.GetValueOrDefault(EntryOf(request));
                 return one.Node.IsSelf ? TraceParts.Own(one.Node.Name, request, moments, clock) : TraceParts.Other(one.Node.Name, moments, Leads(one.Node));
             });
             ActivityTraceId id = request.Span?.TraceId
@@ -108,16 +108,16 @@ public sealed class RequestTraces(INodeClient node, Func<IReadOnlyList<ReportedN
     private static (ShardId Shard, LogIndex Entry) EntryOf(TracedRequest request) => (request.Shard, request.Request.Times?.Entry ?? LogIndex.Zero);
 
     // Blocks. Whoever does not answer is not in the traces.
-    private Dictionary<(ShardId, LogIndex), EntryMoments> Ask(ReportedNode member, (ShardId, LogIndex)[] entries)
+    private Dictionary<(ShardId, LogIndex), EntryTimestamps> Ask(ReportedNode member, (ShardId, LogIndex)[] entries)
     {
-        var known = new Dictionary<(ShardId, LogIndex), EntryMoments>();
+        var known = new Dictionary<(ShardId, LogIndex), EntryTimestamps>();
         try
         {
             foreach ((ShardId, LogIndex)[] some in entries.Chunk(EntryQuestion.MostEntries))
             {
                 long asked = ClockLook.Now().Unix;
                 ReadOnlyMemory<byte> answer = ask(member, EntryQuestion.Write(some));
-                foreach (((ShardId, LogIndex) entry, EntryMoments moments) in some.Zip(EntryQuestion.Read(answer.Span, some.Length, asked, ClockLook.Now().Unix))) { known[entry] = moments; }
+                foreach (((ShardId, LogIndex) entry, EntryTimestamps moments) in some.Zip(EntryQuestion.Read(answer.Span, some.Length, asked, ClockLook.Now().Unix))) { known[entry] = moments; }
             }
         }
         catch (Exception e) when (e is IOException or SocketException)

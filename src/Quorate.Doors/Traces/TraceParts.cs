@@ -29,7 +29,8 @@ internal static class TraceParts
     /// <param name="request">The request, with the stamps of what its client has waited for.</param>
     /// <param name="moments">Of its entry, in nanoseconds of Unix time; default: not known.</param>
     /// <param name="clock">By which stamps are told.</param>
-    public static IEnumerable<TracePart> Own(string node, TracedRequest request, EntryMoments moments, ClockLook clock)
+    public static IEnumerable<TracePart> Own(
+        string node, TracedRequest request, EntryTimestamps moments, ClockLook clock)
     {
         long begun = clock.Of(request.Begun);
         yield return new(node, request.Name, begun, begun + (request.Request.Took.Ticks * 100));
@@ -41,13 +42,13 @@ internal static class TraceParts
         if (request.Request.Times is not { } times) { yield break; }
         TracePart[] stages =
         [
-            new(node, Queue, clock.Of(times.Asked), clock.Of(times.Taken)),
-            new(node, Log, clock.Of(times.Taken), clock.Of(times.Logged)),
-            moments is { Logged: > 0, Synced: > 0 } // Nobody has waited for this disk if the others were quicker, but it took its time.
-                ? new(node, Sync, moments.Logged, moments.Synced)
-                : new(node, Sync, clock.Of(times.Logged), clock.Of(times.Synced)),
-            new(node, times.Entry == LogIndex.Zero ? Confirm : Replicate, clock.Of(times.Synced), clock.Of(times.Agreed)),
-            new(node, Apply, clock.Of(times.Agreed), clock.Of(times.Done)),
+            new(node, Queue, clock.Of(times.Submitted), clock.Of(times.Dequeued)),
+            new(node, Log, clock.Of(times.Dequeued), clock.Of(times.Appended)),
+            moments is { Appended: > 0, Synced: > 0 } // Nobody has waited for this disk if the others were quicker, but it took its time.
+                ? new(node, Sync, moments.Appended, moments.Synced)
+                : new(node, Sync, clock.Of(times.Appended), clock.Of(times.Synced)),
+            new(node, times.Entry == LogIndex.Zero ? Confirm : Replicate, clock.Of(times.Synced), clock.Of(times.Committed)),
+            new(node, Apply, clock.Of(times.Committed), clock.Of(times.Done)),
         ];
         foreach (TracePart stage in stages)
         {
@@ -59,10 +60,10 @@ internal static class TraceParts
     /// <param name="node">Its name.</param>
     /// <param name="moments">In nanoseconds of Unix time.</param>
     /// <param name="leads">Whether it led.</param>
-    public static IEnumerable<TracePart> Other(string node, EntryMoments moments, bool leads)
+    public static IEnumerable<TracePart> Other(string node, EntryTimestamps moments, bool leads)
     {
-        if (moments.Logged > 0 && moments.Synced > moments.Logged) { yield return new(node, Sync, moments.Logged, moments.Synced); }
-        if (leads && moments.Synced > 0 && moments.Agreed > moments.Synced) { yield return new(node, Replicate, moments.Synced, moments.Agreed); }
-        if (moments.Agreed > 0 && moments.Applied > moments.Agreed) { yield return new(node, Apply, moments.Agreed, moments.Applied); }
+        if (moments.Appended > 0 && moments.Synced > moments.Appended) { yield return new(node, Sync, moments.Appended, moments.Synced); }
+        if (leads && moments.Synced > 0 && moments.Committed > moments.Synced) { yield return new(node, Replicate, moments.Synced, moments.Committed); }
+        if (moments.Committed > 0 && moments.Applied > moments.Committed) { yield return new(node, Apply, moments.Committed, moments.Applied); }
     }
 }

@@ -63,7 +63,7 @@ internal sealed class PlannerShards(INodeClient node, IShardPlanner planner, Can
     }
 
     /// <summary>True if this member holds a shard.</summary>
-    public bool Holds(ShardId shard) => node.Shows(shard);
+    public bool Holds(ShardId shard) => node.CanServe(shard);
 
     /// <summary>Proposes a command to a shard that this member holds. It must tolerate duplicates.</summary>
     public async ValueTask<ReadOnlyMemory<byte>> ProposeAsync(ShardId shard, ReadOnlyMemory<byte> command) =>

@@ -69,7 +69,7 @@ internal sealed class ShardReader(INodeClient node, DoorScheduler scheduler, Cat
             var now = HybridTime.FromUnixMilliseconds(scheduler.GetUtcNow().ToUnixTimeMilliseconds());
             var index = new LogIndex(source.View.AppliedIndex.Value + 1);
             var next = new CommittedCommand(index, now, payload: [], source.Read.Clock) { Level = node.Level };
-            return read.Run(reader, source.View, keyspace.FirstSlotsOf(source.Shard), next, maxBytes);
+            return read.Run(reader, source.View, keyspace.InitialSlotsOf(source.Shard), next, maxBytes);
         }
     }
 

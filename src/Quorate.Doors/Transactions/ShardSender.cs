@@ -53,17 +53,17 @@ internal static class ShardSender
         INodeClient node, ImmutableArray<ShardCommand> commands, CancellationToken stop)
     {
         if (commands is [var only]) { return [node.SendAsync(only, stop)]; }
-        (bool wasOpen, bool hadMore) = (ProposalBurst.IsOpen, DoorThread.HasMore);
-        ProposalBurst.Begin();
-        DoorThread.HasMore = true;
+        (bool wasOpen, bool hadMore) = (ProposalBatcher.IsOpen, DoorThread.HasMoreRequests);
+        ProposalBatcher.Begin();
+        DoorThread.HasMoreRequests = true;
         try
         {
             return [.. commands.Select(one => node.SendAsync(one, stop))];
         }
         finally
         {
-            DoorThread.HasMore = hadMore;
-            if (!wasOpen) { ProposalBurst.End(); }
+            DoorThread.HasMoreRequests = hadMore;
+            if (!wasOpen) { ProposalBatcher.End(); }
         }
     }
 }

@@ -149,7 +149,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         using var wait = new LockWait(node, scheduler, age);
         using var reservation = new PlanReservation(this, node, scheduler, request, age, wait);
         TransactionPlan? plan = null;
-        int givenUp = node.GivenUpMembers.Count;
+        int givenUp = node.LostMembers.Count;
         bool hasLeftSlotZero = false;
         ReadOnlyTransaction? reads = null;
         while (true)
@@ -157,7 +157,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
             plan ??= await reservation.PlanAsync().ConfigureAwait(false);
 
             // Another member may have refused this id meanwhile, and a recovery may have lost the record of that.
-            if (request.Client is not null && node.GivenUpMembers.Count != givenUp)
+            if (request.Client is not null && node.LostMembers.Count != givenUp)
             {
                 return new(TransactionStatus.Unavailable, []);
             }
@@ -270,7 +270,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         return node.Keyspaces.Find(coordinator.Shard) is { } keyspace && keyspace.Shard == place.Keyspace
             && (keyspace.IsConverted
                 ? place.Slot == 0 || coordinator.Slot == 0
-                : keyspace.DataRole.IsWhole && coordinator.Slot == 0);
+                : keyspace.DataRole.IsOnlyDataShard && coordinator.Slot == 0);
     }
 
     private async Task<TransactionOutcome> RecallAsync(ClientId id, TransactionOutcome displaced)

@@ -207,7 +207,7 @@ internal sealed class DirectCall : CallSubject, IInlineCaller
         }
         finally
         {
-            view.GiveBack();
+            view.Recycle();
         }
 
         // The key is locked, a restore runs, or authentication has just been enabled. Or the value is large, and this

@@ -51,7 +51,7 @@ internal sealed partial class EtcdService
                 failure = next.Error;
                 hasEnded = next.Request is null;
                 if (hasEnded) { break; }
-                if (count == 0 && _node.Calls is not null && !_node.Shows(_shard))
+                if (count == 0 && _node.CallConnections is not null && !_node.CanServe(_shard))
                 {
                     stream.Leave(new CarriedRenewals(next.Request!));
                     return RpcErrors.KeyspaceNotHere;

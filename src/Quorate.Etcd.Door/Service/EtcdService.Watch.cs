@@ -40,7 +40,7 @@ internal sealed partial class EtcdService
                     {
                         (string? reason, RpcError? unjudged) =
                             await Denied(request, call, guard).ConfigureAwait(false);
-                        bool isForwarded = unjudged == RpcErrors.KeyspaceNotHere && _node.Calls is not null;
+                        bool isForwarded = unjudged == RpcErrors.KeyspaceNotHere && _node.CallConnections is not null;
                         if (isForwarded) { session.LeaveUnserved(request.CreateRequest); }
                         else if (unjudged is not null) { return unjudged; }
                         else if (reason is not null) { session.Refuse(reason); }

@@ -24,7 +24,7 @@ public sealed class DataKeys
     /// </summary>
     internal const int ReferenceBytes = sizeof(uint) + 32;
 
-    private readonly FileKey?[] _shared = new FileKey?[byte.MaxValue + 1]; // Indexed by the last byte of the salt.
+    private readonly FileKey?[] _cache = new FileKey?[byte.MaxValue + 1]; // Indexed by the last byte of the salt.
 
     internal DataKeys(ImmutableArray<byte[]> all, RandomBytes random) => (All, Random) = (all, random);
 
@@ -44,7 +44,7 @@ public sealed class DataKeys
     internal RandomBytes Random { get; }
 
     /// <summary>Wraps a file system, so that its files are encrypted and decrypted with these keys.</summary>
-    public IFileSystem Unlock(IFileSystem files) => new EncryptedFileSystem(files, this);
+    public IFileSystem WrapFileSystem(IFileSystem files) => new EncryptedFileSystem(files, this);
 
     /// <summary>Derives a key from the newest data key and a new salt.</summary>
     internal FileKey NewKey(string role)
@@ -58,18 +58,18 @@ public sealed class DataKeys
     /// <summary>Derives the file key for a stored reference. Returns null if its data key is unknown.</summary>
     internal FileKey? Find(ReadOnlySpan<byte> reference, string role)
     {
-        uint number = BinaryPrimitives.ReadUInt32LittleEndian(reference);
-        return number < All.Length ? Derive(All[(int)number], reference, role) : null;
+        uint keyIndex = BinaryPrimitives.ReadUInt32LittleEndian(reference);
+        return keyIndex < All.Length ? Derive(All[(int)keyIndex], reference, role) : null;
     }
 
     /// <summary>
     /// Like <see cref="Find"/>, but caches recent keys, because an S3 download reopens the object's file for each range
     /// that it reads. All callers must pass the same role, and need not dispose of the key.
     /// </summary>
-    internal FileKey? FindShared(ReadOnlySpan<byte> reference, string role)
+    internal FileKey? FindCached(ReadOnlySpan<byte> reference, string role)
     {
-        ref FileKey? slot = ref _shared[reference[^1]];
-        if (Volatile.Read(ref slot) is { } known && known.Reference.SequenceEqual(reference)) { return known; }
+        ref FileKey? slot = ref _cache[reference[^1]];
+        if (Volatile.Read(ref slot) is { } cached && cached.Reference.SequenceEqual(reference)) { return cached; }
         FileKey? key = Find(reference, role);
         Interlocked.Exchange(ref slot, key)?.Dispose();
         return key;

@@ -30,60 +30,61 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
     private bool _hasLargePages = hasLargePages;
     private FileKey? _key;
     private byte[]? _lastPage; // The writer's plaintext of the page that is not full yet.
-    private long _written;
+    private long _writtenBytes;
     private bool _isSynced;
 
     public string Path => file.Path;
 
-    public long Length => PlainBytes(Math.Max(0, file.Length - HeaderBytes));
+    public long Length => PlainLengthOf(Math.Max(0, file.Length - HeaderBytes));
 
     private static ReadOnlySpan<byte> Magic => "QRLMENC1"u8;
 
     private int PageBytes => _hasLargePages ? 16 * 1024 : 4096;
 
-    private int DataBytes => PageBytes - FileKey.Overhead;
+    private int PlainPageBytes => PageBytes - FileKey.Overhead;
 
     private int PagesPerCall => (BufferBytes - HeaderBytes) / PageBytes;
 
     public int Read(long offset, Span<byte> buffer)
     {
         // Reading the first page also checks the header again, so that a scrub finds damage in it.
-        FileKey? key = offset < DataBytes ? ReadHeader() : Volatile.Read(ref _key) ?? ReadHeader();
+        FileKey? key = offset < PlainPageBytes ? ReadHeader() : Volatile.Read(ref _key) ?? ReadHeader();
         if (key is null) { return 0; }
         int total = 0;
-        long suspect = -1;
+        long retriedPage = -1;
         while (total < buffer.Length)
         {
-            long at = offset + total;
-            int wanted = Math.Min(buffer.Length - total, (PagesPerCall * DataBytes) - (int)(at % DataBytes));
-            bool isIntact = TryReadPages(key, at, buffer.Slice(total, wanted), out int count);
+            long position = offset + total;
+            int wanted =
+                Math.Min(buffer.Length - total, (PagesPerCall * PlainPageBytes) - (int)(position % PlainPageBytes));
+            bool isIntact = TryReadPages(key, position, buffer.Slice(total, wanted), out int count);
             total += count;
             if (isIntact && count < wanted) { break; }
             if (isIntact) { continue; }
 
             // A bit may have flipped in the page cache, so the page is read a second time, from the disk.
-            long page = (at + count) / DataBytes;
-            if (page == suspect)
+            long page = (position + count) / PlainPageBytes;
+            if (page == retriedPage)
             {
-                throw new CorruptFileException(Path, page * DataBytes, "an encrypted page fails authentication");
+                throw new CorruptFileException(Path, page * PlainPageBytes, "an encrypted page fails authentication");
             }
 
-            suspect = page;
-            file.ForgetCached(StartOf(page), PageBytes);
+            retriedPage = page;
+            file.DropPageCache(StartOf(page), PageBytes);
         }
 
         return total;
     }
 
-    public void ForgetCached(long offset, long length)
+    public void DropPageCache(long offset, long length)
     {
-        long from = offset < DataBytes ? 0 : StartOf(offset / DataBytes);
-        file.ForgetCached(from, EndOf(offset + length) - from);
+        long from = offset < PlainPageBytes ? 0 : StartOf(offset / PlainPageBytes);
+        file.DropPageCache(from, EndOf(offset + length) - from);
     }
 
     public void Prefetch(long offset, long length)
     {
-        long from = StartOf(offset / DataBytes);
+        long from = StartOf(offset / PlainPageBytes);
         file.Prefetch(from, EndOf(offset + length) - from);
     }
 
@@ -92,13 +93,14 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
         // An append writes the last page again, and a power cut could then tear bytes that were durable.
         Invariant.Holds(!_isSynced, $"{Path} is written after its sync");
         _lastPage ??= BeginWriting(offset);
-        Invariant.Holds(offset == _written, $"{Path} has {_written} bytes and is written at {offset}");
+        Invariant.Holds(offset == _writtenBytes, $"{Path} has {_writtenBytes} bytes and is written at {offset}");
         byte[] stored = ArrayPool<byte>.Shared.Rent(BufferBytes);
         try
         {
             while (!bytes.IsEmpty)
             {
-                int count = Math.Min(bytes.Length, (PagesPerCall * DataBytes) - (int)(_written % DataBytes));
+                int count =
+                    Math.Min(bytes.Length, (PagesPerCall * PlainPageBytes) - (int)(_writtenBytes % PlainPageBytes));
                 Append(bytes[..count], _lastPage, stored);
                 bytes = bytes[count..];
             }
@@ -128,10 +130,10 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
 
     private long StartOf(long page) => HeaderBytes + (page * PageBytes);
 
-    private long EndOf(long plainEnd) => StartOf((plainEnd + DataBytes - 1) / DataBytes);
+    private long EndOf(long plainEnd) => StartOf((plainEnd + PlainPageBytes - 1) / PlainPageBytes);
 
-    private long PlainBytes(long stored) =>
-        (stored / PageBytes * DataBytes) + Math.Max(0, (stored % PageBytes) - FileKey.Overhead);
+    private long PlainLengthOf(long stored) =>
+        (stored / PageBytes * PlainPageBytes) + Math.Max(0, (stored % PageBytes) - FileKey.Overhead);
 
     private void WriteHeader(Span<byte> page, FileKey key)
     {
@@ -145,8 +147,8 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
     // Returns false at a page with a wrong tag. `count` is the number of bytes read before that page or the file's end.
     private bool TryReadPages(FileKey key, long offset, Span<byte> buffer, out int count)
     {
-        long page = offset / DataBytes;
-        int skipped = (int)(offset % DataBytes);
+        long page = offset / PlainPageBytes;
+        int skipped = (int)(offset % PlainPageBytes);
         int length = (int)(EndOf(offset + buffer.Length) - StartOf(page));
         Span<byte> context = stackalloc byte[sizeof(long)];
         byte[] rented = ArrayPool<byte>.Shared.Rent(length);
@@ -183,7 +185,7 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
         if (count == 0) { return null; }
         if (!IsHeader(page[..count]))
         {
-            file.ForgetCached(0, HeaderBytes);
+            file.DropPageCache(0, HeaderBytes);
             if (!IsHeader(page[..file.Read(0, page)]))
             {
                 throw new CorruptFileException(Path, 0, "its encryption header is missing or damaged");
@@ -192,7 +194,7 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
 
         if (Volatile.Read(ref _key) is { } known) { return known; }
         _hasLargePages = page[LargePagesOffset] == 1;
-        FileKey key = keys.FindShared(page.Slice(Magic.Length, DataKeys.ReferenceBytes), Role)
+        FileKey key = keys.FindCached(page.Slice(Magic.Length, DataKeys.ReferenceBytes), Role)
             ?? throw new CorruptFileException(Path, 0, "its data key is not in the file 'keys'");
         return Interlocked.CompareExchange(ref _key, key, null) ?? key;
     }
@@ -201,16 +203,16 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
     // snapshot reopens it for each piece.
     private byte[] BeginWriting(long offset)
     {
-        byte[] lastPage = new byte[DataBytes];
+        byte[] lastPage = new byte[PlainPageBytes];
         if (mode != OpenMode.Create)
         {
-            int kept = (int)(offset % DataBytes);
-            if (Length != offset || Read(offset - kept, lastPage.AsSpan(0, kept)) != kept)
+            int tailBytes = (int)(offset % PlainPageBytes);
+            if (Length != offset || Read(offset - tailBytes, lastPage.AsSpan(0, tailBytes)) != tailBytes)
             {
                 throw new CorruptFileException(Path, offset, $"it has {Length} bytes, but {offset} were written");
             }
 
-            _written = offset;
+            _writtenBytes = offset;
         }
 
         _key ??= keys.NewKey(Role);
@@ -220,22 +222,23 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
     // Every page gets a new nonce, also the last page when it is written again.
     private void Append(ReadOnlySpan<byte> bytes, Span<byte> lastPage, Span<byte> stored)
     {
-        long page = _written / DataBytes;
-        int kept = (int)(_written % DataBytes);
-        (long start, int length) = _written == 0 ? (0, HeaderBytes) : (StartOf(page), 0);
-        if (_written == 0) { WriteHeader(stored[..HeaderBytes], _key!); }
+        long page = _writtenBytes / PlainPageBytes;
+        int tailBytes = (int)(_writtenBytes % PlainPageBytes);
+        (long start, int length) = _writtenBytes == 0 ? (0, HeaderBytes) : (StartOf(page), 0);
+        if (_writtenBytes == 0) { WriteHeader(stored[..HeaderBytes], _key!); }
         Span<byte> context = stackalloc byte[sizeof(long)];
-        Span<byte> nonces = stackalloc byte[(kept + bytes.Length + DataBytes - 1) / DataBytes * FileKey.NonceBytes];
+        Span<byte> nonces =
+            stackalloc byte[(tailBytes + bytes.Length + PlainPageBytes - 1) / PlainPageBytes * FileKey.NonceBytes];
         keys.Random(nonces);
         ReadOnlySpan<byte> plain = default;
-        for (ReadOnlySpan<byte> rest = bytes; !rest.IsEmpty; page++, kept = 0)
+        for (ReadOnlySpan<byte> rest = bytes; !rest.IsEmpty; page++, tailBytes = 0)
         {
-            plain = rest[..Math.Min(rest.Length, DataBytes - kept)];
+            plain = rest[..Math.Min(rest.Length, PlainPageBytes - tailBytes)];
             rest = rest[plain.Length..];
-            if (kept > 0)
+            if (tailBytes > 0)
             {
-                plain.CopyTo(lastPage[kept..]);
-                plain = lastPage[..(kept + plain.Length)];
+                plain.CopyTo(lastPage[tailBytes..]);
+                plain = lastPage[..(tailBytes + plain.Length)];
             }
 
             BinaryPrimitives.WriteInt64LittleEndian(context, page);
@@ -247,6 +250,6 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
 
         file.Write(start, stored[..length]);
         plain.CopyTo(lastPage);
-        _written += bytes.Length;
+        _writtenBytes += bytes.Length;
     }
 }

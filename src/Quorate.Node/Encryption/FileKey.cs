@@ -16,7 +16,7 @@ internal sealed class FileKey(byte[] reference, byte[] secret) : IDisposable
     private const int TagBytes = 16;
 
     private readonly Lock _gate = new();
-    private readonly Stack<AesGcm> _idle = []; // An AesGcm serves one thread at a time.
+    private readonly Stack<AesGcm> _ciphers = []; // An AesGcm serves one thread at a time.
 
     public ReadOnlySpan<byte> Reference => reference;
 
@@ -54,7 +54,7 @@ internal sealed class FileKey(byte[] reference, byte[] secret) : IDisposable
     {
         lock (_gate)
         {
-            while (_idle.TryPop(out AesGcm? aes)) { aes.Dispose(); }
+            while (_ciphers.TryPop(out AesGcm? aes)) { aes.Dispose(); }
         }
     }
 
@@ -62,7 +62,7 @@ internal sealed class FileKey(byte[] reference, byte[] secret) : IDisposable
     {
         lock (_gate)
         {
-            if (_idle.TryPop(out AesGcm? aes)) { return aes; }
+            if (_ciphers.TryPop(out AesGcm? aes)) { return aes; }
         }
 
         return new(secret, TagBytes);
@@ -70,6 +70,6 @@ internal sealed class FileKey(byte[] reference, byte[] secret) : IDisposable
 
     private void Return(AesGcm aes)
     {
-        lock (_gate) { _idle.Push(aes); }
+        lock (_gate) { _ciphers.Push(aes); }
     }
 }

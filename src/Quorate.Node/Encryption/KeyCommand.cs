@@ -12,11 +12,11 @@ namespace Quorate.Node.Encryption;
 /// </summary>
 internal static class KeyCommand
 {
-    private const int MaxReasonLength = 1000;
+    private const int MaxStderrLength = 1000;
     private const int MaxAttempts = 4;
 
     // The attempts must take longer than 2 s, because systemd gives up after five starts within 10 s.
-    private static readonly TimeSpan AttemptPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     // How long output is read after the program has exited. A background child process may keep the pipes open.
     private static readonly TimeSpan OutputAfterExit = TimeSpan.FromSeconds(2);
@@ -33,7 +33,7 @@ internal static class KeyCommand
             }
             catch (MasterKeyException e) when (e.IsTransient && attempt < MaxAttempts)
             {
-                await Task.Delay(AttemptPause, stop).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, stop).ConfigureAwait(false);
             }
         }
     }
@@ -52,24 +52,24 @@ internal static class KeyCommand
     {
         string source = $"{flag}: '{words[0]}'"; // Arguments may contain tokens, so messages omit them.
         using Process process = Start(source, words);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(timeout);
         byte[] buffer = new byte[MasterKeys.MaxBytes + 1];
         try
         {
             process.StandardInput.Close();
-            Task ended = AfterExitAsync(process, limit.Token);
-            Task<string> reason = ReadReasonAsync(process.StandardError.BaseStream, ended, limit.Token);
+            Task ended = AfterExitAsync(process, deadline.Token);
+            Task<string> reason = ReadStderrAsync(process.StandardError.BaseStream, ended, deadline.Token);
             int length =
-                await ReadAsync(process.StandardOutput.BaseStream, buffer, ended, limit.Token).ConfigureAwait(false);
+                await ReadAsync(process.StandardOutput.BaseStream, buffer, ended, deadline.Token).ConfigureAwait(false);
             if (length > MasterKeys.MaxBytes)
             {
                 throw new MasterKeyException($"{source} printed more than {MasterKeys.MaxBytes} bytes.");
             }
 
-            await process.WaitForExitAsync(limit.Token).ConfigureAwait(false);
+            await process.WaitForExitAsync(deadline.Token).ConfigureAwait(false);
             if (process.ExitCode == 0) { return buffer[..length]; }
-            string text = await reason.WaitAsync(limit.Token).ConfigureAwait(false);
+            string text = await reason.WaitAsync(deadline.Token).ConfigureAwait(false);
             throw MasterKeyException.Transient($"{source} failed with exit code {process.ExitCode}{text}");
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -78,9 +78,9 @@ internal static class KeyCommand
         }
         finally
         {
-            await limit.CancelAsync().ConfigureAwait(false);
+            await deadline.CancelAsync().ConfigureAwait(false);
             CryptographicOperations.ZeroMemory(buffer);
-            Stop(process);
+            KillIfRunning(process);
         }
     }
 
@@ -127,7 +127,7 @@ internal static class KeyCommand
         };
         try
         {
-            start.FileName = ProgramPath.Of(start.FileName);
+            start.FileName = ProgramPath.Resolve(start.FileName);
             return Process.Start(start)!;
         }
         catch (Win32Exception e)
@@ -160,7 +160,7 @@ internal static class KeyCommand
     }
 
     // Returns the start of standard error as one line. The rest is discarded, so that a full pipe blocks nothing.
-    private static async Task<string> ReadReasonAsync(Stream errors, Task ended, CancellationToken cancellation)
+    private static async Task<string> ReadStderrAsync(Stream errors, Task ended, CancellationToken cancellation)
     {
         byte[] buffer = new byte[MasterKeys.MaxBytes];
         try
@@ -174,7 +174,7 @@ internal static class KeyCommand
             }
 
             // The line is truncated between words, because HideKeys would not recognize and redact half of a key.
-            if (line.Length > MaxReasonLength) { line = line[..Math.Max(0, line.LastIndexOf(' ', MaxReasonLength))]; }
+            if (line.Length > MaxStderrLength) { line = line[..Math.Max(0, line.LastIndexOf(' ', MaxStderrLength))]; }
             return line.Length == 0 ? "." : $": {line}";
         }
         catch (Exception e) when (e is OperationCanceledException or IOException or ObjectDisposedException)
@@ -183,7 +183,7 @@ internal static class KeyCommand
         }
     }
 
-    private static void Stop(Process process)
+    private static void KillIfRunning(Process process)
     {
         try
         {

@@ -15,7 +15,7 @@ namespace Quorate.Node.Encryption;
 public static class KeysFile
 {
     /// <summary>The prefix of the flags that supply the master keys, before <c>-file</c> or <c>-command</c>.</summary>
-    public const string Flag = "--encryption-key";
+    public const string FlagPrefix = "--encryption-key";
 
     private const string Name = NodeCore.KeysFileName;
     private const string Format = "quorate-keys 1";
@@ -59,7 +59,7 @@ public static class KeysFile
             ? keys
             : throw new WrongDataDirectoryException(
                 "the data directory is not encrypted, and it cannot be encrypted in place. Nothing was changed. "
-                + $"Remove {Flag}-file and {Flag}-command, or replace the member with one that has an empty data "
+                + $"Remove {FlagPrefix}-file and {FlagPrefix}-command, or replace the member with one that has an empty data "
                 + "directory. For a single member, run 'quorate restore OLD --data-dir NEW' with the key");
     }
 
@@ -79,14 +79,14 @@ public static class KeysFile
     /// </exception>
     public static DataKeys? Open(IFileSystem directory, MasterKeys? masters, RandomBytes? random = null)
     {
-        DataKeys? found = Check(directory, masters);
-        if (masters is null) { return found; }
+        DataKeys? existing = Check(directory, masters);
+        if (masters is null) { return existing; }
         random ??= RandomNumberGenerator.Fill;
-        if (found is null)
+        if (existing is null)
         {
             // An interrupted first start may have left the file. Reading it throws if it has another format, so that a
             // file of another program is not replaced.
-            if (directory.Exists(Name)) { CheckedText.Read(directory, Name); }
+            if (directory.Exists(Name)) { ChecksummedTextFile.Read(directory, Name); }
             return new(AddKey(directory, masters.Current, [], random), random);
         }
 
@@ -104,19 +104,20 @@ public static class KeysFile
 
     // The file is durable before anything is encrypted with the added key.
     private static ImmutableArray<byte[]> AddKey(
-        IFileSystem directory, MasterKey master, ImmutableArray<byte[]> old, RandomBytes random, params string[] more)
+        IFileSystem directory, MasterKey master, ImmutableArray<byte[]> oldKeys, RandomBytes random,
+        params string[] extraLines)
     {
         byte[] added = new byte[DataKeys.KeyBytes];
         random(added);
-        ImmutableArray<byte[]> keys = old.Add(added);
+        ImmutableArray<byte[]> keys = oldKeys.Add(added);
         byte[] plain = [.. keys.SelectMany(static key => key)];
         byte[] stored = new byte[FileKey.Overhead + plain.Length];
         Span<byte> nonce = stackalloc byte[FileKey.NonceBytes];
         random(nonce);
         using FileKey wrapper = DataKeys.Derive(master.Bytes, [], Role);
         wrapper.Encrypt(nonce, plain, [], stored);
-        CheckedText.Write(
-            directory, Name, [Format, MasterKey.Format(master.Id), Convert.ToHexStringLower(stored), .. more]);
+        ChecksummedTextFile.Write(
+            directory, Name, [Format, MasterKey.Format(master.Id), Convert.ToHexStringLower(stored), .. extraLines]);
         NewestKeyFile.Update(directory, keys);
         return keys;
     }
@@ -125,17 +126,17 @@ public static class KeysFile
     {
         byte[] stored = ReadStored(directory, out id);
         masters = ReadThrowawayKey(directory) ?? masters;
-        string needed = $"the data directory is encrypted with master key {MasterKey.Format(id)}";
+        string requirement = $"the data directory is encrypted with master key {MasterKey.Format(id)}";
         if (masters is null)
         {
             throw new WrongDataDirectoryException(
-                $"{needed}, and no key was given. Nothing was changed. Give the key with {Flag}-file or "
-                + $"{Flag}-command");
+                $"{requirement}, and no key was given. Nothing was changed. Give the key with {FlagPrefix}-file or "
+                + $"{FlagPrefix}-command");
         }
 
         MasterKey master = masters.Find(id) ?? throw new WrongDataDirectoryException(
-            $"{needed}, which is not among the given keys ({masters}). Nothing was changed. Add that key as another "
-            + $"line to {Flag}-file, or to the output of {Flag}-command");
+            $"{requirement}, which is not among the given keys ({masters}). Nothing was changed. Add that key as another "
+            + $"line to {FlagPrefix}-file, or to the output of {FlagPrefix}-command");
         byte[] plain = new byte[stored.Length - FileKey.Overhead];
         using FileKey wrapper = DataKeys.Derive(master.Bytes, [], Role);
         if (!wrapper.TryDecrypt(stored, [], plain))
@@ -149,7 +150,7 @@ public static class KeysFile
     }
 
     private static MasterKeys? ReadThrowawayKey(IFileSystem directory) =>
-        CheckedText.Read(directory, Name) is [_, _, _, var key]
+        ChecksummedTextFile.Read(directory, Name) is [_, _, _, var key]
             ? MasterKeys.Parse(Name, Encoding.ASCII.GetBytes(key))
             : null;
 
@@ -160,7 +161,7 @@ public static class KeysFile
             throw new CorruptFileException(Name, 0, "the file is missing, and the data cannot be decrypted without it");
         }
 
-        return CheckedText.Read(directory, Name) is [Format, var id, var hex, ..]
+        return ChecksummedTextFile.Read(directory, Name) is [Format, var id, var hex, ..]
             && ulong.TryParse(id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out master)
             && hex.Length % (2 * DataKeys.KeyBytes) == 2 * FileKey.Overhead && hex.All(char.IsAsciiHexDigit)
                 ? Convert.FromHexString(hex)

@@ -41,7 +41,7 @@ public sealed partial class MasterKeyException : IOException
 {
     /// <summary>Creates the exception, and removes from the message whatever looks like a key.</summary>
     public MasterKeyException(string message)
-        : base(HideKeys(message))
+        : base(RedactKeys(message))
     {
     }
 
@@ -52,11 +52,11 @@ public sealed partial class MasterKeyException : IOException
     internal static MasterKeyException Transient(string message) => new(message) { IsTransient = true };
 
     /// <summary>Removes from a text whatever looks like a key.</summary>
-    internal static string HideKeys(string text) => KeyText().Replace(text, "(key not shown)");
+    internal static string RedactKeys(string text) => KeyPattern().Replace(text, "(key not shown)");
 
     // An operator may pass a key in place of a path, and a failing program may print one.
     [GeneratedRegex("[A-Za-z0-9+/]{43}=")]
-    private static partial Regex KeyText();
+    private static partial Regex KeyPattern();
 }
 
 /// <summary>
@@ -68,7 +68,7 @@ public sealed class MasterKeys
     /// <summary>The maximum size of a key file, and of the output of a key command.</summary>
     internal const int MaxBytes = 64 * 1024;
 
-    private const string Advice = "Create a key with: openssl rand -base64 32";
+    private const string CreateKeyHint = "Create a key with: openssl rand -base64 32";
 
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
 
@@ -123,17 +123,17 @@ public sealed class MasterKeys
     {
         ImmutableArray<MasterKey>.Builder keys = ImmutableArray.CreateBuilder<MasterKey>();
         Span<byte> bytes = stackalloc byte[MasterKey.Length];
-        int number = 0;
-        foreach (string line in SavedText.ToPem(text).Split('\n', StringSplitOptions.TrimEntries))
+        int lineNumber = 0;
+        foreach (string line in TextFileDecoder.ToPem(text).Split('\n', StringSplitOptions.TrimEntries))
         {
-            number++;
+            lineNumber++;
             if (line.Length == 0 || line[0] == '#') { continue; }
             if (!Convert.TryFromBase64String(line, bytes, out int length) || length != MasterKey.Length)
             {
                 bool isHex = line.Length == 2 * MasterKey.Length && line.All(char.IsAsciiHexDigit);
                 throw new MasterKeyException(
-                    $"{source}: line {number} is not a key of {MasterKey.Length} bytes in base64. "
-                    + (isHex ? "It looks like hex. Convert it with: xxd -r -p | base64" : Advice));
+                    $"{source}: line {lineNumber} is not a key of {MasterKey.Length} bytes in base64. "
+                    + (isHex ? "It looks like hex. Convert it with: xxd -r -p | base64" : CreateKeyHint));
             }
 
             keys.Add(new MasterKey(bytes));
@@ -142,7 +142,7 @@ public sealed class MasterKeys
         CryptographicOperations.ZeroMemory(bytes);
         return keys.Count > 0
             ? new MasterKeys([.. keys.DistinctBy(static key => key.Id)])
-            : throw new MasterKeyException($"{source} provides no key. {Advice}");
+            : throw new MasterKeyException($"{source} provides no key. {CreateKeyHint}");
     }
 
     /// <summary>Returns the key with this id, or null.</summary>

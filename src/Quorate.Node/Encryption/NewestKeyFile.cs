@@ -29,14 +29,14 @@ internal static class NewestKeyFile
     public static void Update(IFileSystem directory, ImmutableArray<byte[]> keys)
     {
         string id = IdOf(keys[^1]);
-        if (Read(directory) != id) { CheckedText.Write(directory, Name, [id]); }
+        if (Read(directory) != id) { ChecksummedTextFile.Write(directory, Name, [id]); }
     }
 
     private static string IdOf(byte[] key) => new MasterKey(key).ToString();
 
     private static string? Read(IFileSystem directory)
     {
-        try { return directory.Exists(Name) ? CheckedText.Read(directory, Name)[0] : null; }
+        try { return directory.Exists(Name) ? ChecksummedTextFile.Read(directory, Name)[0] : null; }
         catch (CorruptFileException) { return null; }
     }
 }

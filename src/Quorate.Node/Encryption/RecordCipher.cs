@@ -12,40 +12,40 @@ internal sealed class RecordCipher(DataKeys keys, RecordFile file) : IRecordCiph
     private const long BytesPerKey = 4L << 30;
 
     private readonly string _role = file == RecordFile.Log ? "quorate log" : "quorate manifest";
-    private FileKey? _writing;
-    private FileKey? _reading;
-    private long _written;
+    private FileKey? _writeKey;
+    private FileKey? _readKey;
+    private long _bytesUnderKey;
 
     public void Encrypt(ReadOnlySpan<byte> plain, ReadOnlySpan<byte> context, Span<byte> stored)
     {
-        if (_writing is null || _written >= BytesPerKey)
+        if (_writeKey is null || _bytesUnderKey >= BytesPerKey)
         {
-            _writing?.Dispose();
-            (_writing, _written) = (keys.NewKey(_role), 0);
+            _writeKey?.Dispose();
+            (_writeKey, _bytesUnderKey) = (keys.NewKey(_role), 0);
         }
 
         Span<byte> nonce = stackalloc byte[FileKey.NonceBytes];
         keys.Random(nonce);
-        _writing.Reference.CopyTo(stored);
-        _writing.Encrypt(nonce, plain, context, stored[DataKeys.ReferenceBytes..]);
-        _written += stored.Length;
+        _writeKey.Reference.CopyTo(stored);
+        _writeKey.Encrypt(nonce, plain, context, stored[DataKeys.ReferenceBytes..]);
+        _bytesUnderKey += stored.Length;
     }
 
     public bool TryDecrypt(ReadOnlySpan<byte> stored, ReadOnlySpan<byte> context, Span<byte> plain)
     {
         ReadOnlySpan<byte> reference = stored[..DataKeys.ReferenceBytes];
-        if (_reading is null || !_reading.Reference.SequenceEqual(reference))
+        if (_readKey is null || !_readKey.Reference.SequenceEqual(reference))
         {
-            _reading?.Dispose();
-            _reading = keys.Find(reference, _role);
+            _readKey?.Dispose();
+            _readKey = keys.Find(reference, _role);
         }
 
-        return _reading is not null && _reading.TryDecrypt(stored[DataKeys.ReferenceBytes..], context, plain);
+        return _readKey is not null && _readKey.TryDecrypt(stored[DataKeys.ReferenceBytes..], context, plain);
     }
 
     public void Dispose()
     {
-        _writing?.Dispose();
-        _reading?.Dispose();
+        _writeKey?.Dispose();
+        _readKey?.Dispose();
     }
 }

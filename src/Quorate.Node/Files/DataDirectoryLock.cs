@@ -37,7 +37,7 @@ public sealed class DataDirectoryLock : IDisposable
     /// The lock is held. The message names the process that holds it.
     /// </exception>
     /// <exception cref="DiskException">The lock file cannot be opened or locked.</exception>
-    public static DataDirectoryLock Take(string root)
+    public static DataDirectoryLock Acquire(string root)
     {
         string path = Path.Combine(root, FileName);
         if (Platform.IsWindows) { return new DataDirectoryLock(OpenExclusive(root, path)); }
@@ -57,11 +57,11 @@ public sealed class DataDirectoryLock : IDisposable
             {
                 int errno = Marshal.GetLastPInvokeError();
                 throw errno == Platform.Numbers.WouldBlock
-                    ? new DataDirectoryInUseException($"the data directory {root} is in use by {Holder(file)}")
+                    ? new DataDirectoryInUseException($"the data directory {root} is in use by {DescribeHolder(file)}")
                     : DiskExceptions.FromErrno(errno, "lock", path);
             }
 
-            WriteHolder(file);
+            WriteProcessId(file);
             return new DataDirectoryLock(file);
         }
         catch (Exception e)
@@ -81,7 +81,7 @@ public sealed class DataDirectoryLock : IDisposable
     /// <returns>Null if the directory has no lock file, as in a copy that no server has opened.</returns>
     /// <exception cref="DataDirectoryInUseException">A server has the lock.</exception>
     /// <exception cref="IOException">The lock file cannot be opened or locked.</exception>
-    public static DataDirectoryLock? TakeToRead(string root)
+    public static DataDirectoryLock? AcquireShared(string root)
     {
         string path = Path.Combine(root, FileName);
         if (!File.Exists(path)) { return null; }
@@ -100,7 +100,7 @@ public sealed class DataDirectoryLock : IDisposable
         using (file)
         {
             throw errno == Platform.Numbers.WouldBlock
-                ? new DataDirectoryInUseException($"the data directory {root} is in use by {Holder(file)}")
+                ? new DataDirectoryInUseException($"the data directory {root} is in use by {DescribeHolder(file)}")
                 : DiskExceptions.FromErrno(errno, "lock", path);
         }
     }
@@ -116,21 +116,21 @@ public sealed class DataDirectoryLock : IDisposable
         try
         {
             file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Read);
-            WriteHolder(file);
+            WriteProcessId(file);
             return file;
         }
         catch (Exception e) when (DiskExceptions.IsDiskError(e))
         {
             file?.Dispose();
-            DiskException refusal = DiskExceptions.FromException(e, "lock", path);
-            if (refusal.Fault != DiskFault.InUse) { throw refusal; }
-            using SafeFileHandle held = File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
-            throw new DataDirectoryInUseException($"the data directory {root} is in use by {Holder(held)}");
+            DiskException error = DiskExceptions.FromException(e, "lock", path);
+            if (error.Fault != DiskFault.InUse) { throw error; }
+            using SafeFileHandle lockFile = File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+            throw new DataDirectoryInUseException($"the data directory {root} is in use by {DescribeHolder(lockFile)}");
         }
     }
 
     // The process id is only for error messages. The kernel's lock does not depend on it.
-    private static void WriteHolder(SafeFileHandle file)
+    private static void WriteProcessId(SafeFileHandle file)
     {
         try
         {
@@ -143,7 +143,7 @@ public sealed class DataDirectoryLock : IDisposable
         }
     }
 
-    private static string Holder(SafeFileHandle file)
+    private static string DescribeHolder(SafeFileHandle file)
     {
         Span<byte> text = stackalloc byte[20];
         int count = RandomAccess.Read(file, text, 0);

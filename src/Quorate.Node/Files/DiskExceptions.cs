@@ -23,8 +23,8 @@ internal static class DiskExceptions
 
     // EPERM: the file system has no hard links, or the kernel allows them to the file's owner only
     // (fs.protected_hardlinks).
-    public static DiskException FromLink(int errno, string path) => Create(
-        errno == Platform.Numbers.NotSupported || errno is Libc.OtherDevice or Libc.NotPermitted or Libc.TooManyLinks
+    public static DiskException FromLinkError(int errno, string path) => Create(
+        errno == Platform.Numbers.NotSupported || errno is Libc.CrossDevice or Libc.NotPermitted or Libc.TooManyLinks
             or WindowsErrors.OtherDevice or WindowsErrors.InvalidFunction or WindowsErrors.TooManyLinks or WindowsErrors.NotSupported ? DiskFault.CannotLink : FaultOf(errno),
         errno, "link", path);
 
@@ -43,7 +43,7 @@ internal static class DiskExceptions
 
     private static DiskException Create(DiskFault fault, int errno, string operation, string path) =>
         new(fault, operation, path, errno < 0
-            ? $"{Marshal.GetPInvokeErrorMessage(WindowsErrors.NumberOf(errno)).TrimEnd('.')} (error {WindowsErrors.NumberOf(errno)})"
+            ? $"{Marshal.GetPInvokeErrorMessage(WindowsErrors.Win32CodeOf(errno)).TrimEnd('.')} (error {WindowsErrors.Win32CodeOf(errno)})"
             : $"{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})");
 
     // True for the exceptions that .NET throws when a file operation fails, unless they are already

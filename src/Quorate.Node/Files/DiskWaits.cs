@@ -7,11 +7,11 @@ namespace Quorate.Node.Files;
  * they wait. A prefetched read no longer waits, so twenty times a second one read is not prefetched, and serves as a
  * probe.
  */
-internal sealed class DiskWaits
+internal sealed class ReadLatencyMonitor
 {
-    private const int FullShare = 1024;
-    private const int FrequentShare = FullShare / 4;
-    private const int RareShare = FullShare / 8;
+    private const int RatioScale = 1024;
+    private const int HighWaitRatio = RatioScale / 4;
+    private const int LowWaitRatio = RatioScale / 8;
     private const int Smoothing = 64;
     // Probes are rare, and half a second of them must be enough to detect a change.
     private const int ProbeSmoothing = 8;
@@ -23,12 +23,12 @@ internal sealed class DiskWaits
     private static readonly long WaitThreshold = Stopwatch.Frequency / 50_000;
 
     // These fields are estimates, so threads may overwrite each other's updates.
-    private volatile bool _areFrequent;
-    private int _share; // The moving average of the fraction of sampled reads that waited, from 0 to RatioScale.
+    private volatile bool _readsOftenWait;
+    private int _waitRatio; // The moving average of the fraction of sampled reads that waited, from 0 to RatioScale.
     private long _nextProbe;
     private long _probeOffset = -1;
 
-    public bool AreFrequent => _areFrequent;
+    public bool ReadsOftenWait => _readsOftenWait;
 
     /// <summary>Returns true if a read may be prefetched, and false if it is to serve as a probe.</summary>
     /// <param name="offset">The read's offset in its file, which identifies it well enough.</param>
@@ -42,14 +42,16 @@ internal sealed class DiskWaits
     }
 
     /// <summary>Records the duration of a read, in <see cref="Stopwatch"/> ticks.</summary>
-    public void Note(long offset, long elapsed)
+    public void RecordRead(long offset, long elapsed)
     {
-        bool werePrefetched = _areFrequent;
-        if (werePrefetched && offset != _probeOffset) { return; }
-        int share = _share;
-        share += ((elapsed > WaitThreshold ? FullShare : 0) - share) / (werePrefetched ? ProbeSmoothing : Smoothing);
-        _share = share;
-        if (share >= FrequentShare) { _areFrequent = true; }
-        else if (share <= RareShare) { _areFrequent = false; }
+        bool isPrefetching = _readsOftenWait;
+        if (isPrefetching && offset != _probeOffset) { return; }
+        int waitRatio = _waitRatio;
+        waitRatio += ((elapsed > WaitThreshold ? RatioScale : 0) - waitRatio) / (isPrefetching
+            ? ProbeSmoothing
+            : Smoothing);
+        _waitRatio = waitRatio;
+        if (waitRatio >= HighWaitRatio) { _readsOftenWait = true; }
+        else if (waitRatio <= LowWaitRatio) { _readsOftenWait = false; }
     }
 }

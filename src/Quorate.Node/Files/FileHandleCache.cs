@@ -12,42 +12,46 @@ internal sealed class FileHandleCache(long maxOpen, Func<string, SafeFileHandle>
 {
     private readonly Lock _gate = new();
     // The open files that may be closed. The first is the next candidate.
-    private readonly LinkedList<ReadFile> _open = [];
-    private readonly SortedSet<(string Path, long Number, ReadFile? File)> _files = new(Comparer<(string Path, long Number, ReadFile? File)>.Create(
+    private readonly LinkedList<ReadOnlyFile> _evictionList = [];
+    private readonly SortedSet<(string Path, long Number, ReadOnlyFile? File)> _files = new(Comparer<(string Path, long Number, ReadOnlyFile? File)>.Create(
         static (a, b) => string.CompareOrdinal(a.Path, b.Path) is var order and not 0 ? order : a.Number.CompareTo(b.Number)));
 
     private long _lastNumber;
 
     // Registers a file that was just opened for reading.
-    public void Add(ReadFile file)
+    public void Add(ReadOnlyFile file)
     {
         lock (_gate)
         {
             file.Number = ++_lastNumber;
             _files.Add((file.Path, file.Number, file));
-            Enter(file);
+            AddToEvictionList(file);
         }
     }
 
     // Returns a handle for a reader that found the file closed, and reopens the file if it still is.
-    public SafeFileHandle Open(ReadFile file)
+    public SafeFileHandle Reopen(ReadOnlyFile file)
     {
         lock (_gate)
         {
-            SafeFileHandle handle = OpenAgain(file);
+            SafeFileHandle handle = EnsureOpen(file);
             // A file that was pinned while the reader waited for the lock stays out of the list, and so stays open.
-            if (file.ListNode.List is null && _files.Contains((file.Path, file.Number, file))) { Enter(file); }
+            if (file.ListNode.List is null && _files.Contains((file.Path, file.Number, file)))
+            {
+                AddToEvictionList(file);
+            }
+
             return handle;
         }
     }
 
     // Unregisters a file that its owner is disposing of.
-    public void Remove(ReadFile file)
+    public void Remove(ReadOnlyFile file)
     {
         lock (_gate)
         {
             _files.Remove((file.Path, file.Number, file));
-            if (file.ListNode.List is not null) { _open.Remove(file.ListNode); }
+            if (file.ListNode.List is not null) { _evictionList.Remove(file.ListNode); }
         }
     }
 
@@ -59,14 +63,14 @@ internal sealed class FileHandleCache(long maxOpen, Func<string, SafeFileHandle>
         {
             // The range ends at the path plus the character that follows '/', so it includes all paths below a
             // directory. It also includes siblings such as "name.tmp", which are pinned needlessly but harmlessly.
-            foreach ((string Path, long Number, ReadFile? File) entry in _files.GetViewBetween((path, 0, null), (path + (char)('/' + 1), 0, null)).ToArray())
+            foreach ((string Path, long Number, ReadOnlyFile? File) entry in _files.GetViewBetween((path, 0, null), (path + (char)('/' + 1), 0, null)).ToArray())
             {
-                ReadFile file = entry.File!;
-                try { OpenAgain(file); }
+                ReadOnlyFile file = entry.File!;
+                try { EnsureOpen(file); }
                 // The file's next reader gets the error.
-                catch (Exception refusal) when (refusal is DiskException or CorruptFileException) { continue; }
+                catch (Exception error) when (error is DiskException or CorruptFileException) { continue; }
                 _files.Remove(entry);
-                if (file.ListNode.List is not null) { _open.Remove(file.ListNode); }
+                if (file.ListNode.List is not null) { _evictionList.Remove(file.ListNode); }
             }
         }
     }
@@ -74,32 +78,32 @@ internal sealed class FileHandleCache(long maxOpen, Func<string, SafeFileHandle>
     // Closes one file, because the process is out of descriptors. Returns false if none can be closed.
     public bool TryFreeDescriptor()
     {
-        lock (_gate) { return TryCloseOne(); }
+        lock (_gate) { return TryEvictOne(); }
     }
 
-    private void Enter(ReadFile file)
+    private void AddToEvictionList(ReadOnlyFile file)
     {
-        _open.AddLast(file.ListNode);
-        while (_open.Count > maxOpen && TryCloseOne()) { }
+        _evictionList.AddLast(file.ListNode);
+        while (_evictionList.Count > maxOpen && TryEvictOne()) { }
     }
 
-    private SafeFileHandle OpenAgain(ReadFile file)
+    private SafeFileHandle EnsureOpen(ReadOnlyFile file)
     {
         if (file.Handle is { } handle) { return handle; }
         ObjectDisposedException.ThrowIf(!_files.Contains((file.Path, file.Number, file)), file);
         try { return file.Handle = open(file.Path); }
-        catch (DiskException refusal) when (refusal.Fault == DiskFault.NotFound) { throw new CorruptFileException(file.Path, 0, "the file is missing"); }
+        catch (DiskException error) when (error.Fault == DiskFault.NotFound) { throw new CorruptFileException(file.Path, 0, "the file is missing"); }
     }
 
     // Second-chance eviction: a file that was read since the last attempt, or is being read, moves to the list's end.
-    private bool TryCloseOne()
+    private bool TryEvictOne()
     {
-        for (int tries = 2 * _open.Count; tries > 0; tries--)
+        for (int tries = 2 * _evictionList.Count; tries > 0; tries--)
         {
-            LinkedListNode<ReadFile> next = _open.First!;
-            _open.RemoveFirst();
-            if (next.Value.TryClose()) { return true; }
-            _open.AddLast(next);
+            LinkedListNode<ReadOnlyFile> candidate = _evictionList.First!;
+            _evictionList.RemoveFirst();
+            if (candidate.Value.TryClose()) { return true; }
+            _evictionList.AddLast(candidate);
         }
 
         return false;

@@ -8,7 +8,7 @@ namespace Quorate.Node.Files;
 /// The identity (device and inode) of an open file, which shows whether its path still leads to it. Linux lets a
 /// process write and sync a file that was deleted or moved, although the node would not find that file after a restart.
 /// </summary>
-internal sealed partial class FileName
+internal sealed partial class OpenFileIdentity
 {
     private const int CurrentDirectory = -100; // AT_FDCWD.
     private const int EmptyPath = 0x1000; // AT_EMPTY_PATH.
@@ -18,7 +18,7 @@ internal sealed partial class FileName
 
     // The system call is used directly, because older C libraries have no wrapper. It is 0 where statx is not
     // available.
-    private static readonly nint StatCall = RuntimeInformation.ProcessArchitecture switch
+    private static readonly nint StatxSyscallNumber = RuntimeInformation.ProcessArchitecture switch
     {
         Architecture.X64 when Platform.HasInodes => 332,
         Architecture.Arm64 when Platform.HasInodes => 291,
@@ -28,17 +28,18 @@ internal sealed partial class FileName
     private readonly string _path;
     private readonly SafeFileHandle _file;
     // Null if the identity is unknown. Then only a missing path can be detected.
-    private readonly (ulong Device, ulong Inode)? _id;
+    private readonly (ulong Device, ulong Inode)? _openedId;
 
     /// <summary>Remembers a file that was just opened. It must stay open, which keeps its inode number valid.</summary>
-    public FileName(string path, SafeFileHandle file)
+    public OpenFileIdentity(string path, SafeFileHandle file)
     {
         (_path, _file) = (path, file);
-        _id = IdOf(file) is { } id && id == IdOf(path) ? id : null;
+        _openedId = IdOf(file) is { } id && id == IdOf(path) ? id : null;
     }
 
     /// <summary>True if the file, or a directory above it, was deleted, moved or replaced.</summary>
-    public bool IsLost => _id is not null && IdOf(_path) is { } id ? id != _id && id != IdOf(_file) : IsMissing(_path);
+    public bool IsDeletedOrMoved =>
+        _openedId is not null && IdOf(_path) is { } id ? id != _openedId && id != IdOf(_file) : IsMissing(_path);
 
     /// <summary>True if the path certainly leads to no file. Any other error returns false.</summary>
     public static bool IsMissing(string path)
@@ -54,7 +55,7 @@ internal sealed partial class FileName
     }
 
     /// <summary>The error that stops a member which has lost a file.</summary>
-    public static DiskException Loss(string path) => new(
+    public static DiskException DeletedOrMovedError(string path) => new(
         DiskFault.NotFound, "check", path,
         "this file, or a directory above it, was deleted, moved or replaced while the member was running. The member "
         + "stops, because its next start would not find what it writes. Put the original files back, replace the "
@@ -64,17 +65,21 @@ internal sealed partial class FileName
     public static unsafe (ulong Device, ulong Inode)? IdOf(string path)
     {
         ulong* fields = stackalloc ulong[32];
-        return StatCall != 0 && Stat(StatCall, CurrentDirectory, path, 0, InodeOnly, fields) == 0 ? IdIn(fields) : null;
+        return StatxSyscallNumber != 0 && Stat(StatxSyscallNumber, CurrentDirectory, path, 0, InodeOnly, fields) == 0
+            ? ReadId(fields)
+            : null;
     }
 
     private static unsafe (ulong Device, ulong Inode)? IdOf(SafeFileHandle file)
     {
         ulong* fields = stackalloc ulong[32];
-        return StatCall != 0 && Stat(StatCall, file, "", EmptyPath, InodeOnly, fields) == 0 ? IdIn(fields) : null;
+        return StatxSyscallNumber != 0 && Stat(StatxSyscallNumber, file, "", EmptyPath, InodeOnly, fields) == 0
+            ? ReadId(fields)
+            : null;
     }
 
     // A struct statx has the same layout on all processors.
-    private static unsafe (ulong Device, ulong Inode) IdIn(ulong* fields) => (fields[17], fields[4]);
+    private static unsafe (ulong Device, ulong Inode) ReadId(ulong* fields) => (fields[17], fields[4]);
 
     [LibraryImport("libc", EntryPoint = "syscall", StringMarshalling = StringMarshalling.Utf8)]
     private static unsafe partial nint Stat(nint call, nint from, string path, nint flags, nint mask, ulong* fields);

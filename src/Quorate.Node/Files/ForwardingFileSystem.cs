@@ -5,7 +5,7 @@ namespace Quorate.Node.Files;
 /// <summary>Passes calls on to another file system, except those that a subclass overrides.</summary>
 internal abstract class ForwardingFileSystem(IFileSystem files) : IFileSystem
 {
-    public virtual bool ReadsWait => files.ReadsWait;
+    public virtual bool BenefitsFromPrefetch => files.BenefitsFromPrefetch;
 
     public virtual bool IsEncrypted => files.IsEncrypted;
 
@@ -41,7 +41,7 @@ internal abstract class ForwardingFileSystem(IFileSystem files) : IFileSystem
 
         public virtual int Read(long offset, Span<byte> buffer) => file.Read(offset, buffer);
 
-        public void ForgetCached(long offset, long length) => file.ForgetCached(offset, length);
+        public void DropPageCache(long offset, long length) => file.DropPageCache(offset, length);
 
         public void Prefetch(long offset, long length) => file.Prefetch(offset, length);
 

@@ -8,24 +8,28 @@ namespace Quorate.Node.Files;
 /// reserved for the log.
 /// </summary>
 /// <param name="files">The data directory.</param>
-/// <param name="admits">Returns true if there is room for a write of the given size.</param>
-/// <param name="admitsFile">Returns true if there is an inode for one more file.</param>
-internal sealed class GuardedFileSystem(IFileSystem files, Func<long, bool> admits, Func<bool>? admitsFile = null)
+/// <param name="hasRoomFor">Returns true if there is room for a write of the given size.</param>
+/// <param name="hasFreeInode">Returns true if there is an inode for one more file.</param>
+internal sealed class GuardedFileSystem(IFileSystem files, Func<long, bool> hasRoomFor, Func<bool>? hasFreeInode = null)
     : ForwardingFileSystem(files)
 {
     public override IFile Open(string path, OpenMode mode) => mode switch
     {
         OpenMode.Read => base.Open(path, mode),
-        OpenMode.Create when admitsFile?.Invoke() == false =>
+        OpenMode.Create when hasFreeInode?.Invoke() == false =>
             throw new DiskException(DiskFault.Full, "open", path, "the disk is full"),
-        _ => new GuardedFile(base.Open(path, mode), admits),
+        _ => new GuardedFile(base.Open(path, mode), hasRoomFor),
     };
 
-    private sealed class GuardedFile(IFile file, Func<long, bool> admits) : ForwardingFile(file)
+    private sealed class GuardedFile(IFile file, Func<long, bool> hasRoomFor) : ForwardingFile(file)
     {
         public override void Write(long offset, ReadOnlySpan<byte> bytes)
         {
-            if (!admits(bytes.Length)) { throw new DiskException(DiskFault.Full, "write", Path, "the disk is full"); }
+            if (!hasRoomFor(bytes.Length))
+            {
+                throw new DiskException(DiskFault.Full, "write", Path, "the disk is full");
+            }
+
             base.Write(offset, bytes);
         }
     }

@@ -17,12 +17,12 @@ internal static partial class Libc
     public const int BadFile = 9;
     public const int AccessDenied = 13;
     public const int Exists = 17;
-    public const int OtherDevice = 18;
+    public const int CrossDevice = 18;
     public const int NotDirectory = 20;
     public const int InvalidArgument = 22;
     public const int FileTableFull = 23;
     public const int TooManyFiles = 24;
-    public const int UnknownRequest = 25;
+    public const int InappropriateIoctl = 25;
     public const int NoSpace = 28;
     public const int ReadOnly = 30;
     public const int TooManyLinks = 31;
@@ -71,7 +71,7 @@ internal static partial class Libc
         {
             // Only a file system without F_FULLFSYNC gets fsync. After an I/O error, fsync could report success.
             int errno = Marshal.GetLastPInvokeError();
-            if (errno is InvalidArgument or UnknownRequest || errno == Platform.Numbers.NotSupported)
+            if (errno is InvalidArgument or InappropriateIoctl || errno == Platform.Numbers.NotSupported)
             {
                 return Sync(file);
             }
@@ -124,9 +124,9 @@ internal static partial class Libc
         const int MmapThreshold = -3;
         const int ArenaMax = -8;
         if (!NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "mallopt", out nint address)) { return; }
-        var set = (delegate* unmanaged<int, int, int>)address;
-        _ = set(MmapThreshold, 128 * 1024);
-        _ = set(ArenaMax, 1);
+        var mallopt = (delegate* unmanaged<int, int, int>)address;
+        _ = mallopt(MmapThreshold, 128 * 1024);
+        _ = mallopt(ArenaMax, 1);
     }
 
     /// <summary>
@@ -141,13 +141,13 @@ internal static partial class Libc
     /// <summary>
     /// The milliseconds since boot, including any time in which the machine or this process was suspended.
     /// </summary>
-    public static long MillisecondsSinceStart() => Platform.IsWindows
+    public static long MillisecondsSinceBoot() => Platform.IsWindows
         // This counter keeps running while the machine sleeps.
         ? Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1000)
         : ReadClock(Platform.Numbers.BootClock).Ticks / TimeSpan.TicksPerMillisecond;
 
     /// <summary>This thread's CPU time. Windows counts it too coarsely, so elapsed time is used there.</summary>
-    public static TimeSpan ThreadTime() =>
+    public static TimeSpan ThreadCpuTime() =>
         Platform.IsWindows ? Stopwatch.GetElapsedTime(0) : ReadClock(Platform.Numbers.ThreadClock);
 
     // This is not inlined, because an import without a GC transition is bound as soon as its caller is compiled, which

@@ -6,19 +6,20 @@ namespace Quorate.Node.Files;
 /// A segment of the write-ahead log. Its sync fails if the file was deleted, moved or replaced, so that no write to it
 /// is acknowledged.
 /// </summary>
-internal sealed class LogFile : RealFile
+internal sealed class WalSegmentFile : RealFile
 {
     private readonly string _fullPath;
-    private readonly FileName _name;
+    private readonly OpenFileIdentity _identity;
 
-    public LogFile(string path, string fullPath, SafeFileHandle handle, DiskWaits waits, ReserveFile reserve)
-        : base(path, handle, waits, reserve) => (_fullPath, _name) = (fullPath, new(fullPath, handle));
+    public WalSegmentFile(
+        string path, string fullPath, SafeFileHandle handle, ReadLatencyMonitor latency, ReserveFile reserve)
+        : base(path, handle, latency, reserve) => (_fullPath, _identity) = (fullPath, new(fullPath, handle));
 
     protected override bool StartsWriteback => false; // Early writeback is useless, because a sync follows at once.
 
     public override void Sync()
     {
         base.Sync();
-        if (_name.IsLost) { throw FileName.Loss(_fullPath); }
+        if (_identity.IsDeletedOrMoved) { throw OpenFileIdentity.DeletedOrMovedError(_fullPath); }
     }
 }

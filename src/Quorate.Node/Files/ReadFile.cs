@@ -4,22 +4,22 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 // A read-only file. FileHandleCache may close its descriptor while no thread reads it.
-internal sealed class ReadFile : RealFile
+internal sealed class ReadOnlyFile : RealFile
 {
     private readonly FileHandleCache _cache;
     private SafeFileHandle? _handle; // Null while the descriptor is closed.
     private int _readers; // The threads between BeginRead and EndRead. TryClose closes no handle that one of them has.
-    private bool _wasRead = true;
+    private bool _wasRecentlyRead = true;
 
-    public ReadFile(string path, SafeFileHandle handle, DiskWaits waits, FileHandleCache cache)
-        : base(path, handle, waits)
+    public ReadOnlyFile(string path, SafeFileHandle handle, ReadLatencyMonitor latency, FileHandleCache cache)
+        : base(path, handle, latency)
     {
         (_handle, _cache) = (handle, cache);
         ListNode = new(this);
     }
 
     // This file's node in FileHandleCache's list of files that may be closed.
-    public LinkedListNode<ReadFile> ListNode { get; }
+    public LinkedListNode<ReadOnlyFile> ListNode { get; }
 
     // Distinguishes this file from others with the same path.
     public long Number { get; set; }
@@ -34,9 +34,9 @@ internal sealed class ReadFile : RealFile
     // read since the last attempt.
     public bool TryClose()
     {
-        if (_wasRead)
+        if (_wasRecentlyRead)
         {
-            _wasRead = false;
+            _wasRecentlyRead = false;
             return false;
         }
 
@@ -62,11 +62,11 @@ internal sealed class ReadFile : RealFile
     protected override SafeFileHandle BeginRead()
     {
         Interlocked.Increment(ref _readers);
-        if (!_wasRead) { _wasRead = true; }
+        if (!_wasRecentlyRead) { _wasRecentlyRead = true; }
         if (Handle is { } open) { return open; }
         try
         {
-            return _cache.Open(this);
+            return _cache.Reopen(this);
         }
         catch
         {

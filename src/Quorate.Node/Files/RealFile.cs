@@ -7,49 +7,50 @@ namespace Quorate.Node.Files;
 
 // An open file in the data directory. Small reads are timed, to detect whether they wait for the disk. A write that
 // finds the disk full deletes the ballast file (ReserveFile), if there is one, and retries.
-internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, ReserveFile? reserve = null) : IFile
+internal class RealFile(string path, SafeFileHandle handle, ReadLatencyMonitor latency, ReserveFile? reserve = null)
+    : IFile
 {
     public const int WritebackBytes = 512 * 1024;
 
     private const long PageBytes = 4096;
-    private const int SmallBytes = 64 * 1024;
+    private const int MaxSampledReadBytes = 64 * 1024;
     private const int ReadAheadBytes = 128 * 1024; // By default, Linux may prefetch no more than this for one call.
 
     public string Path { get; } = path;
 
-    public SyncMode Syncs { get; init; }
+    public SyncMode Durability { get; init; }
 
     public long Length
     {
         get
         {
-            SafeFileHandle opened = BeginRead();
-            try { return RandomAccess.GetLength(opened); }
+            SafeFileHandle readHandle = BeginRead();
+            try { return RandomAccess.GetLength(readHandle); }
             catch (Exception e) when (DiskExceptions.IsDiskError(e)) { throw DiskExceptions.FromException(e, "read", Path); }
             finally { EndRead(); }
         }
     }
 
-    protected virtual bool StartsWriteback => Platform.HasRangeSync && Syncs != SyncMode.None;
+    protected virtual bool StartsWriteback => Platform.HasRangeSync && Durability != SyncMode.None;
 
     public int Read(long offset, Span<byte> buffer)
     {
         // The read will probably block, so a thread that serves clients first hands its pending work to other threads.
-        if (waits.AreFrequent) { DoorThread.WillWait(); }
-        long begin = Stopwatch.GetTimestamp();
-        SafeFileHandle opened = BeginRead();
+        if (latency.ReadsOftenWait) { DoorThread.BeforeBlocking(); }
+        long startTimestamp = Stopwatch.GetTimestamp();
+        SafeFileHandle readHandle = BeginRead();
         try
         {
             int total = 0;
             while (total < buffer.Length)
             {
-                int count = RandomAccess.Read(opened, buffer[total..], offset + total);
+                int count = RandomAccess.Read(readHandle, buffer[total..], offset + total);
                 if (count == 0) { break; }
                 total += count;
             }
 
             // Compactions read sequentially, which the kernel prefetches, so their reads are not sampled.
-            if (buffer.Length <= SmallBytes && Loop.JobRateLimiter.Current is null) { waits.Note(offset, Stopwatch.GetTimestamp() - begin); }
+            if (buffer.Length <= MaxSampledReadBytes && Loop.JobRateLimiter.Current is null) { latency.RecordRead(offset, Stopwatch.GetTimestamp() - startTimestamp); }
             return total;
         }
         catch (Exception e) when (DiskExceptions.IsDiskError(e)) { throw DiskExceptions.FromException(e, "read", Path); }
@@ -59,12 +60,12 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
     // Passes bytes from the page cache to a socket, and returns how many it has accepted. Any error returns 0.
     public int SendTo(SafeHandle socket, long offset, int count)
     {
-        SafeFileHandle opened = BeginRead();
-        try { return (int)Math.Max(0L, Libc.SendFile(socket, opened, ref offset, count)); }
+        SafeFileHandle readHandle = BeginRead();
+        try { return (int)Math.Max(0L, Libc.SendFile(socket, readHandle, ref offset, count)); }
         finally { EndRead(); }
     }
 
-    public void ForgetCached(long offset, long length)
+    public void DropPageCache(long offset, long length)
     {
         if (!Platform.HasFileAdvice) { return; }
 
@@ -76,20 +77,20 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
     public void Prefetch(long offset, long length)
     {
         if (!Platform.HasFileAdvice) { return; }
-        if (waits.MayPrefetch(offset, Stopwatch.GetTimestamp())) { Advise(offset, length, Libc.WillNeed); }
+        if (latency.MayPrefetch(offset, Stopwatch.GetTimestamp())) { Advise(offset, length, Libc.WillNeed); }
     }
 
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {
-        Loop.JobRateLimiter.Current?.Take(bytes.Length);
+        Loop.JobRateLimiter.Current?.Acquire(bytes.Length);
 
         // RandomAccess.Write continues after a short write, and reports its errors.
-        int? releases = reserve?.Releases;
+        int? releaseCount = reserve?.ReleaseCount;
         try { RandomAccess.Write(handle, bytes, offset); }
         catch (Exception e) when (DiskExceptions.IsDiskError(e))
         {
-            DiskException refusal = DiskExceptions.FromException(e, "write", Path);
-            if (reserve?.TryRelease(refusal, releases) != true) { throw refusal; }
+            DiskException error = DiskExceptions.FromException(e, "write", Path);
+            if (reserve?.TryRelease(error, releaseCount) != true) { throw error; }
             Write(offset, bytes);
             return;
         }
@@ -114,15 +115,15 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
         // Prefetching the unwritten blocks fills the page cache with single pages, without disk reads. Large writes
         // would otherwise create multi-page cache units (folios), which each later write dirties as a whole. The
         // prefetch takes tens of milliseconds, so it runs on the thread pool.
-        bool isHeld = false;
-        handle.DangerousAddRef(ref isHeld);
+        bool isRefAdded = false;
+        handle.DangerousAddRef(ref isRefAdded);
         ThreadPool.UnsafeQueueUserWorkItem(
             state =>
             {
-                using var same = new SafeFileHandle(handle.DangerousGetHandle(), ownsHandle: false);
-                for (long at = 0; at < length; at += ReadAheadBytes)
+                using var borrowed = new SafeFileHandle(handle.DangerousGetHandle(), ownsHandle: false);
+                for (long position = 0; position < length; position += ReadAheadBytes)
                 {
-                    _ = Libc.Advise(same, at, ReadAheadBytes, Libc.WillNeed);
+                    _ = Libc.Advise(borrowed, position, ReadAheadBytes, Libc.WillNeed);
                 }
 
                 handle.DangerousRelease();
@@ -133,11 +134,11 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
 
     public virtual void Sync()
     {
-        if (Syncs == SyncMode.None) { return; }
+        if (Durability == SyncMode.None) { return; }
 
         // Not retried, not even after EINTR: Linux may have marked the pages clean already.
         if (Platform.IsWindows) { WindowsFiles.Sync(handle, Path); }
-        else if ((Platform.HasDataSync ? Libc.DataSync(handle) : Libc.Flush(handle, Syncs)) != 0)
+        else if ((Platform.HasDataSync ? Libc.DataSync(handle) : Libc.Flush(handle, Durability)) != 0)
         {
             throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "sync", Path);
         }
@@ -154,8 +155,8 @@ internal class RealFile(string path, SafeFileHandle handle, DiskWaits waits, Res
 
     private void Advise(long offset, long length, int advice)
     {
-        SafeFileHandle opened = BeginRead();
-        try { _ = Libc.Advise(opened, offset, length, advice); }
+        SafeFileHandle readHandle = BeginRead();
+        try { _ = Libc.Advise(readHandle, offset, length, advice); }
         finally { EndRead(); }
     }
 }

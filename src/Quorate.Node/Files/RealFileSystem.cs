@@ -41,7 +41,7 @@ public sealed class RealFileSystem : IFileSystem
     private const int ReadFilesDivisor = 4;
 
     private readonly string _root;
-    private readonly DiskWaits _waits = new();
+    private readonly ReadLatencyMonitor _readLatency = new();
     private readonly FileHandleCache _handles;
 
     /// <summary>Opens a data directory. If it does not exist, it is created with access for its owner only.</summary>
@@ -66,7 +66,7 @@ public sealed class RealFileSystem : IFileSystem
         _root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
         Reserve = new(_root);
         bool isTemporary = _root.StartsWith(Path.GetTempPath(), StringComparison.Ordinal);
-        Syncs = isTemporary ? SyncMode.Temporary : SyncMode.Durable;
+        Durability = isTemporary ? SyncMode.Temporary : SyncMode.Durable;
         try
         {
             if (Platform.IsWindows) { WindowsFiles.CreatePrivateDirectory(_root); }
@@ -76,8 +76,8 @@ public sealed class RealFileSystem : IFileSystem
 
                 // Syncing the parent makes the new directory's name durable. That is impossible if the parent is not
                 // readable.
-                using SafeFileHandle above = Libc.OpenDirectory(Path.GetDirectoryName(_root) ?? "/");
-                if (!above.IsInvalid && Libc.Flush(above, Syncs) != 0)
+                using SafeFileHandle parent = Libc.OpenDirectory(Path.GetDirectoryName(_root) ?? "/");
+                if (!parent.IsInvalid && Libc.Flush(parent, Durability) != 0)
                 {
                     throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "sync", root);
                 }
@@ -90,16 +90,16 @@ public sealed class RealFileSystem : IFileSystem
     /// Returns the reason why a path cannot be a data directory, or null if it can. It changes nothing.
     /// </summary>
     /// <param name="root">Path of the directory, which need not exist.</param>
-    public static DiskException? Objection(string root)
+    public static DiskException? CheckDataDirectory(string root)
     {
         string path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
-        if (Platform.IsWindows) { return WindowsFiles.Objection(path); }
+        if (Platform.IsWindows) { return WindowsFiles.CheckDataDirectory(path); }
 
         // A missing directory would be created in its nearest existing ancestor.
         while (Libc.Access(path, mode: 0) != 0 && Marshal.GetLastPInvokeError() == Libc.NoEntry
-            && Path.GetDirectoryName(path) is { } above)
+            && Path.GetDirectoryName(path) is { } parent)
         {
-            path = above;
+            path = parent;
         }
 
         if (File.Exists(path)) { return DiskExceptions.FromErrno(Libc.NotDirectory, "use", path); }
@@ -109,7 +109,8 @@ public sealed class RealFileSystem : IFileSystem
     }
 
     /// <inheritdoc/>
-    public bool ReadsWait => Platform.HasFileAdvice && _waits.AreFrequent; // Prefetching needs posix_fadvise.
+    // Prefetching needs posix_fadvise.
+    public bool BenefitsFromPrefetch => Platform.HasFileAdvice && _readLatency.ReadsOftenWait;
 
     /// <summary>Absolute path of the data directory.</summary>
     public string Root => _root;
@@ -117,7 +118,7 @@ public sealed class RealFileSystem : IFileSystem
     /// <summary>
     /// The durability of a sync. It is <see cref="SyncMode.Temporary"/> below the system's temporary directory.
     /// </summary>
-    internal SyncMode Syncs { get; init; }
+    internal SyncMode Durability { get; init; }
 
     /// <summary>The ballast file, which is deleted when a write finds the disk full.</summary>
     internal ReserveFile Reserve { get; }
@@ -129,9 +130,9 @@ public sealed class RealFileSystem : IFileSystem
 
     /// <summary>Measures the disk's capacity and free space.</summary>
     /// <exception cref="DiskException">The measurement failed.</exception>
-    public DiskSpace Space()
+    public DiskSpace GetDiskSpace()
     {
-        if (Platform.IsWindows) { return WindowsFiles.Space(_root); }
+        if (Platform.IsWindows) { return WindowsFiles.GetDiskSpace(_root); }
         try
         {
             var drive = new DriveInfo(_root);
@@ -150,20 +151,20 @@ public sealed class RealFileSystem : IFileSystem
     {
         if (mode == OpenMode.Read)
         {
-            var file = new ReadFile(path, OpenHandle(path, FileMode.Open, FileAccess.Read), _waits, _handles)
+            var file = new ReadOnlyFile(path, OpenHandle(path, FileMode.Open, FileAccess.Read), _readLatency, _handles)
             {
-                Syncs = Syncs,
+                Durability = Durability,
             };
             _handles.Add(file);
             return file;
         }
 
-        FileMode how = mode == OpenMode.Create ? FileMode.CreateNew : FileMode.Open;
-        SafeFileHandle handle = OpenHandle(path, how, FileAccess.ReadWrite);
+        FileMode fileMode = mode == OpenMode.Create ? FileMode.CreateNew : FileMode.Open;
+        SafeFileHandle handle = OpenHandle(path, fileMode, FileAccess.ReadWrite);
         if (!path.Contains('/', StringComparison.Ordinal)) { RestrictToOwner(path); }
-        return mode == OpenMode.ReadWrite && IsLogPath(path)
-            ? new LogFile(path, FullPath(path), handle, _waits, Reserve) { Syncs = Syncs }
-            : new RealFile(path, handle, _waits, Reserve) { Syncs = Syncs };
+        return mode == OpenMode.ReadWrite && IsWalPath(path)
+            ? new WalSegmentFile(path, FullPath(path), handle, _readLatency, Reserve) { Durability = Durability }
+            : new RealFile(path, handle, _readLatency, Reserve) { Durability = Durability };
     }
 
     /// <inheritdoc/>
@@ -197,17 +198,17 @@ public sealed class RealFileSystem : IFileSystem
     /// <inheritdoc/>
     public void CreateDirectory(string path)
     {
-        int releases = Reserve.Releases;
+        int releaseCount = Reserve.ReleaseCount;
         try { Directory.CreateDirectory(FullPath(path)); }
         catch (Exception e) when (DiskExceptions.IsDiskError(e))
         {
-            DiskException refusal = DiskExceptions.FromException(e, "create", path);
-            if (!Reserve.TryRelease(refusal, releases)) { throw refusal; }
+            DiskException error = DiskExceptions.FromException(e, "create", path);
+            if (!Reserve.TryRelease(error, releaseCount)) { throw error; }
             CreateDirectory(path);
         }
 
         // The node calls this method at every start, so this also restricts directories that earlier releases created.
-        if (path.Split('/')[0] is not ("" or ".") and var top) { RestrictToOwner(top); }
+        if (path.Split('/')[0] is not ("" or ".") and var topLevelName) { RestrictToOwner(topLevelName); }
     }
 
     /// <inheritdoc/>
@@ -255,14 +256,14 @@ public sealed class RealFileSystem : IFileSystem
         if (Platform.IsWindows) { WindowsFiles.Link(FullPath(existing), FullPath(added), existing); }
         else if (Libc.Link(FullPath(existing), FullPath(added)) != 0)
         {
-            throw DiskExceptions.FromLink(Marshal.GetLastPInvokeError(), existing);
+            throw DiskExceptions.FromLinkError(Marshal.GetLastPInvokeError(), existing);
         }
     }
 
     /// <inheritdoc/>
     public void SyncDirectory(string directory)
     {
-        if (Syncs == SyncMode.None) { return; }
+        if (Durability == SyncMode.None) { return; }
         if (Platform.IsWindows)
         {
             WindowsFiles.SyncDirectory(FullPath(directory), directory);
@@ -270,38 +271,41 @@ public sealed class RealFileSystem : IFileSystem
         }
 
         using SafeFileHandle handle = OpenDirectory(directory);
-        if (Libc.Flush(handle, Syncs) != 0)
+        if (Libc.Flush(handle, Durability) != 0)
         {
             throw DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "sync", directory);
         }
     }
 
-    private static bool IsLogPath(string path) => path.StartsWith(NodeCore.WalDirectory, StringComparison.Ordinal)
+    private static bool IsWalPath(string path) => path.StartsWith(NodeCore.WalDirectory, StringComparison.Ordinal)
         && path.AsSpan(NodeCore.WalDirectory.Length) is [] or ['/', ..];
 
     // Frees a descriptor or waits for one, and returns true if the caller should retry. Only the log and reopened files
     // wait: a failed flush or compaction is retried, but a failure in the log, or in a read that applies an entry,
     // would be fatal.
-    private bool TryGetDescriptor(DiskException refusal, bool isReopened = false) =>
-        refusal.Fault == DiskFault.TooManyFiles && (_handles.TryFreeDescriptor()
-            || ((isReopened || IsLogPath(refusal.FilePath)) && WaitForDescriptor?.Invoke(refusal) == true));
+    private bool TryFreeOrAwaitDescriptor(DiskException error, bool isReopened = false) =>
+        error.Fault == DiskFault.TooManyFiles && (_handles.TryFreeDescriptor()
+            || ((isReopened || IsWalPath(error.FilePath)) && WaitForDescriptor?.Invoke(error) == true));
 
-    private SafeFileHandle OpenHandle(string path, FileMode how, FileAccess access, bool isReopened = false)
+    private SafeFileHandle OpenHandle(string path, FileMode fileMode, FileAccess access, bool isReopened = false)
     {
-        string full = FullPath(path);
+        string fullPath = FullPath(path);
         while (true)
         {
-            int releases = Reserve.Releases;
+            int releaseCount = Reserve.ReleaseCount;
             try
             {
                 // With these sharing flags, .NET takes only a shared lock. The directory's lock excludes
                 // other nodes.
-                return Platform.IsWindows ? WindowsFiles.Open(full, how, access) : File.OpenHandle(full, how, access, FileShare.ReadWrite | FileShare.Delete);
+                return Platform.IsWindows ? WindowsFiles.Open(fullPath, fileMode, access) : File.OpenHandle(fullPath, fileMode, access, FileShare.ReadWrite | FileShare.Delete);
             }
             catch (Exception e) when (DiskExceptions.IsDiskError(e))
             {
-                DiskException refusal = DiskExceptions.FromException(e, "open", path);
-                if (!Reserve.TryRelease(refusal, releases) && !TryGetDescriptor(refusal, isReopened)) { throw refusal; }
+                DiskException error = DiskExceptions.FromException(e, "open", path);
+                if (!Reserve.TryRelease(error, releaseCount) && !TryFreeOrAwaitDescriptor(error, isReopened))
+                {
+                    throw error;
+                }
             }
         }
     }
@@ -310,12 +314,12 @@ public sealed class RealFileSystem : IFileSystem
     private void RestrictToOwner(string name)
     {
         if (Platform.IsWindows) { return; }
-        const UnixFileMode Shared = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
+        const UnixFileMode GroupAndOthers = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
             | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
         try
         {
             UnixFileMode mode = File.GetUnixFileMode(FullPath(name));
-            if ((mode & Shared) != 0) { File.SetUnixFileMode(FullPath(name), mode & ~Shared); }
+            if ((mode & GroupAndOthers) != 0) { File.SetUnixFileMode(FullPath(name), mode & ~GroupAndOthers); }
         }
         catch (Exception e) when (DiskExceptions.IsDiskError(e))
         {
@@ -329,9 +333,9 @@ public sealed class RealFileSystem : IFileSystem
         {
             SafeFileHandle handle = Libc.OpenDirectory(FullPath(directory));
             if (!handle.IsInvalid) { return handle; }
-            DiskException refusal = DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "open", directory);
+            DiskException error = DiskExceptions.FromErrno(Marshal.GetLastPInvokeError(), "open", directory);
             handle.Dispose();
-            if (!TryGetDescriptor(refusal)) { throw refusal; }
+            if (!TryFreeOrAwaitDescriptor(error)) { throw error; }
         }
     }
 

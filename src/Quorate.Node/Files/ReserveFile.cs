@@ -26,14 +26,14 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
     private readonly Lock _gate = new();
     private long _bytes; // The reserved bytes. A file from an earlier run does not count until it is recreated.
     private int _inodes;
-    private bool _wasRefused;
-    private volatile int _releases;
+    private bool _wasDiskFull;
+    private volatile int _releaseCount;
 
     /// <summary>A counter that changes whenever the reserve has released space.</summary>
-    public int Releases => _releases;
+    public int ReleaseCount => _releaseCount;
 
     /// <summary>Called when the disk begins to refuse writes. It must not block.</summary>
-    public Action? Refused { get; set; }
+    public Action? OnDiskFull { get; set; }
 
     /// <summary>Enlarges the reserve if there is room. Returns the space that is free outside it.</summary>
     /// <param name="space">The disk's current free space.</param>
@@ -45,36 +45,36 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
         {
             long free = space.FreeBytes + _bytes;
             long reserve = Math.Min(reserveBytes, space.TotalBytes / 10);
-            long wanted = Math.Min(MaxBytes, reserve / 2) / StepBytes * StepBytes;
+            long targetBytes = Math.Min(MaxBytes, reserve / 2) / StepBytes * StepBytes;
             int inodes = (int)Math.Min(MaxInodes, space.ReservedInodes / 2);
 
             // The file system does not count a user's quota in its free space. After a refused write, only a trial
             // allocation shows that there is room again.
-            if (_wasRefused && space.FreeBytes >= reserve)
+            if (_wasDiskFull && space.FreeBytes >= reserve)
             {
-                _wasRefused = !TryHold(2 * wanted, 2 * inodes);
+                _wasDiskFull = !TryGrowTo(2 * targetBytes, 2 * inodes);
                 ReleaseAll();
-                if (_wasRefused) { return space with { FreeBytes = 0 }; }
+                if (_wasDiskFull) { return space with { FreeBytes = 0 }; }
             }
 
-            _wasRefused |= !TryHold(Math.Min(wanted, free / 2 / StepBytes * StepBytes), inodes);
+            _wasDiskFull |= !TryGrowTo(Math.Min(targetBytes, free / 2 / StepBytes * StepBytes), inodes);
             return space with { FreeBytes = free - _bytes };
         }
     }
 
     /// <summary>Deletes a part of the reserve if the disk is full. Returns true if the caller should retry.</summary>
-    /// <param name="refusal">The disk's error.</param>
-    /// <param name="releases">The value of <see cref="Releases"/> before the operation that failed.</param>
-    public bool TryRelease(DiskException refusal, int? releases = null)
+    /// <param name="error">The disk's error.</param>
+    /// <param name="releaseCountBefore">The value of <see cref="ReleaseCount"/> before the operation that failed.</param>
+    public bool TryRelease(DiskException error, int? releaseCountBefore = null)
     {
-        if (refusal.Fault != DiskFault.Full) { return false; }
+        if (error.Fault != DiskFault.Full) { return false; }
         lock (_gate)
         {
-            if (!_wasRefused) { Refused?.Invoke(); }
-            _wasRefused = true;
-            if (releases is { } before && before != _releases) { return true; }
-            bool isReleased = (refusal.Operation != "write" && TryReleaseInode()) || TryReleaseBytes();
-            if (isReleased) { _releases++; }
+            if (!_wasDiskFull) { OnDiskFull?.Invoke(); }
+            _wasDiskFull = true;
+            if (releaseCountBefore is { } before && before != _releaseCount) { return true; }
+            bool isReleased = (error.Operation != "write" && TryReleaseInode()) || TryReleaseBytes();
+            if (isReleased) { _releaseCount++; }
             return isReleased;
         }
     }
@@ -119,14 +119,14 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
     }
 
     // Grows the reserve to this size. Returns false if the disk has no room for it.
-    private bool TryHold(long bytes, int inodes)
+    private bool TryGrowTo(long bytes, int inodes)
     {
         if (bytes > _bytes)
         {
             if (!_create(_path, bytes))
             {
                 TryReleaseBytes();
-                _releases++;
+                _releaseCount++;
                 return false;
             }
 
@@ -149,7 +149,7 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
         TryReleaseBytes();
         for (int number = 0; number < 2 * MaxInodes; number++) { TryDelete(InodePath(number)); }
         _inodes = 0;
-        _releases++;
+        _releaseCount++;
     }
 
     private bool TryReleaseBytes()

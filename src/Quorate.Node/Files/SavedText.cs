@@ -5,7 +5,7 @@ namespace Quorate.Node.Files;
 /// <summary>Text is not valid in its encoding.</summary>
 /// <param name="encoding">The encoding that was detected at the start of the text.</param>
 /// <param name="line">The line of the first invalid byte, from 1.</param>
-internal sealed class SavedTextException(Encoding encoding, long line)
+internal sealed class TextDecodingException(Encoding encoding, long line)
     : IOException($"line {line}: the text is not valid {encoding.WebName.ToUpperInvariant()}. Save it as UTF-8")
 {
     /// <summary>The encoding's name, such as UTF-8.</summary>
@@ -19,29 +19,32 @@ internal sealed class SavedTextException(Encoding encoding, long line)
 /// Decodes text files in the encodings that editors and shells write: UTF-8, UTF-16 or UTF-32, with or without a byte
 /// order mark. Values that may be binary must not pass through here.
 /// </summary>
-internal static class SavedText
+internal static class TextFileDecoder
 {
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true);
-    private static readonly UnicodeEncoding Little = new(false, byteOrderMark: true, throwOnInvalidBytes: true);
-    private static readonly UnicodeEncoding Big = new(true, byteOrderMark: true, throwOnInvalidBytes: true);
+    private static readonly UnicodeEncoding Utf16LittleEndian =
+        new(false, byteOrderMark: true, throwOnInvalidBytes: true);
+    private static readonly UnicodeEncoding Utf16BigEndian = new(true, byteOrderMark: true, throwOnInvalidBytes: true);
 
     // UTF-32 is tested first, because its byte order mark begins with that of UTF-16.
-    private static readonly Encoding[] Marked =
-        [Utf8, new UTF32Encoding(false, byteOrderMark: true, throwOnInvalidCharacters: true), Little, Big];
+    private static readonly Encoding[] EncodingsWithBom =
+        [Utf8, new UTF32Encoding(false, byteOrderMark: true, throwOnInvalidCharacters: true), Utf16LittleEndian,
+            Utf16BigEndian];
 
     /// <summary>The encoding whose byte order mark the bytes begin with, or null.</summary>
-    public static Encoding? MarkedEncoding(ReadOnlyMemory<byte> start) =>
-        Array.Find(Marked, one => start.Span.StartsWith(one.Preamble));
+    public static Encoding? DetectBom(ReadOnlyMemory<byte> start) =>
+        Array.Find(EncodingsWithBom, candidate => start.Span.StartsWith(candidate.Preamble));
 
     /// <summary>Whether further bytes could still complete a byte order mark.</summary>
-    public static bool MayBeginMark(ReadOnlyMemory<byte> start) =>
-        Array.Exists(Marked, one => one.Preamble.Length > start.Length && one.Preamble.StartsWith(start.Span));
+    public static bool IsPartialBom(ReadOnlyMemory<byte> start) =>
+        Array.Exists(EncodingsWithBom,
+            candidate => candidate.Preamble.Length > start.Length && candidate.Preamble.StartsWith(start.Span));
 
     /// <summary>Returns a whole file as valid UTF-8 without a byte order mark.</summary>
-    /// <exception cref="SavedTextException">The file is not valid Unicode. A code page is never guessed.</exception>
+    /// <exception cref="TextDecodingException">The file is not valid Unicode. A code page is never guessed.</exception>
     public static ReadOnlyMemory<byte> ToUtf8(ReadOnlyMemory<byte> file)
     {
-        Encoding encoding = EncodingOf(ref file);
+        Encoding encoding = DetectEncodingAndStripBom(ref file);
         try
         {
             if (!ReferenceEquals(encoding, Utf8)) { return Utf8.GetBytes(encoding.GetString(file.Span)); }
@@ -50,7 +53,7 @@ internal static class SavedText
         }
         catch (DecoderFallbackException e)
         {
-            throw Invalid(encoding, file.Span, e, firstLine: 1);
+            throw CreateDecodingError(encoding, file.Span, e, firstLine: 1);
         }
     }
 
@@ -59,29 +62,30 @@ internal static class SavedText
     /// </summary>
     public static string ToPem(ReadOnlyMemory<byte> file)
     {
-        Encoding encoding = EncodingOf(ref file);
-        return Lenient(encoding).GetString(file.Span);
+        Encoding encoding = DetectEncodingAndStripBom(ref file);
+        return WithReplacementFallback(encoding).GetString(file.Span);
     }
 
     /// <summary>Describes a failure to decode bytes that begin in a given line.</summary>
-    public static SavedTextException Invalid(
+    public static TextDecodingException CreateDecodingError(
         Encoding encoding, ReadOnlySpan<byte> bytes, DecoderFallbackException failure, long firstLine)
     {
-        string valid = Lenient(encoding).GetString(bytes[..Math.Clamp(failure.Index, 0, bytes.Length)]);
+        string valid = WithReplacementFallback(encoding).GetString(bytes[..Math.Clamp(failure.Index, 0, bytes.Length)]);
         return new(encoding, firstLine + valid.AsSpan().Count('\n'));
     }
 
-    private static Encoding Lenient(Encoding encoding) => Encoding.GetEncoding(encoding.CodePage);
+    private static Encoding WithReplacementFallback(Encoding encoding) => Encoding.GetEncoding(encoding.CodePage);
 
     // Removes the mark. Without one, the zero byte of an ASCII character reveals UTF-16, as in JSON and YAML.
-    private static Encoding EncodingOf(ref ReadOnlyMemory<byte> file)
+    private static Encoding DetectEncodingAndStripBom(ref ReadOnlyMemory<byte> file)
     {
-        if (MarkedEncoding(file) is not { } marked)
+        if (DetectBom(file) is not { } bomEncoding)
         {
-            return file.Span switch { [not 0, 0, ..] => Little, [0, not 0, ..] => Big, _ => Utf8 };
+            return file.Span switch { [not 0, 0, ..] => Utf16LittleEndian, [0, not 0, ..] => Utf16BigEndian,
+                _ => Utf8 };
         }
 
-        file = file[marked.Preamble.Length..];
-        return marked;
+        file = file[bomEncoding.Preamble.Length..];
+        return bomEncoding;
     }
 }

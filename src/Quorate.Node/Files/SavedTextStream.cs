@@ -3,16 +3,16 @@ using System.Text;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// The streaming form of <see cref="SavedText"/>: reads text of any length as UTF-8, as it arrives. It drops a byte
+/// The streaming form of <see cref="TextFileDecoder"/>: reads text of any length as UTF-8, as it arrives. It drops a byte
 /// order mark and converts UTF-16 and UTF-32. Other input passes unchanged, even if it is not valid UTF-8.
 /// </summary>
 /// <param name="input">The source, which is disposed of with this stream.</param>
-internal sealed class SavedTextStream(Stream input) : Stream
+internal sealed class TextFileDecodingStream(Stream input) : Stream
 {
     private readonly byte[] _buffer = new byte[256 * 1024];
-    private ReadOnlyMemory<byte> _ready;
+    private ReadOnlyMemory<byte> _pendingOutput;
     private (Encoding Encoding, Decoder Decoder)? _transcoding;
-    private bool _hasBegun;
+    private bool _isEncodingDetected;
     private bool _hasEnded;
     private long _line = 1;
 
@@ -30,18 +30,18 @@ internal sealed class SavedTextStream(Stream input) : Stream
         set => throw new NotSupportedException();
     }
 
-    /// <exception cref="SavedTextException">The input is not valid in the encoding of its mark.</exception>
+    /// <exception cref="TextDecodingException">The input is not valid in the encoding of its mark.</exception>
     public override int Read(byte[] buffer, int offset, int count)
     {
-        while (_ready.IsEmpty && !_hasEnded)
+        while (_pendingOutput.IsEmpty && !_hasEnded)
         {
-            if (_hasBegun && _transcoding is null) { return input.Read(buffer, offset, count); }
-            _ready = ToUtf8(_hasBegun ? _buffer.AsMemory(0, Fill(0)) : Begin());
+            if (_isEncodingDetected && _transcoding is null) { return input.Read(buffer, offset, count); }
+            _pendingOutput = ToUtf8(_isEncodingDetected ? _buffer.AsMemory(0, Fill(0)) : DetectEncoding());
         }
 
-        count = Math.Min(count, _ready.Length);
-        _ready[..count].CopyTo(buffer.AsMemory(offset));
-        _ready = _ready[count..];
+        count = Math.Min(count, _pendingOutput.Length);
+        _pendingOutput[..count].CopyTo(buffer.AsMemory(offset));
+        _pendingOutput = _pendingOutput[count..];
         return count;
     }
 
@@ -63,21 +63,21 @@ internal sealed class SavedTextStream(Stream input) : Stream
 
     // Detects the encoding. It reads further only while the bytes so far could begin a byte order mark, so that a short
     // line from a terminal is passed on at once.
-    private ReadOnlyMemory<byte> Begin()
+    private ReadOnlyMemory<byte> DetectEncoding()
     {
-        _hasBegun = true;
+        _isEncodingDetected = true;
         ReadOnlyMemory<byte> start = default;
-        while (!_hasEnded && SavedText.MayBeginMark(start)) { start = _buffer.AsMemory(0, Fill(start.Length)); }
-        if (SavedText.MarkedEncoding(start) is not { } marked) { return start; }
-        if (marked is not UTF8Encoding) { _transcoding = (marked, marked.GetDecoder()); }
-        return start[marked.Preamble.Length..];
+        while (!_hasEnded && TextFileDecoder.IsPartialBom(start)) { start = _buffer.AsMemory(0, Fill(start.Length)); }
+        if (TextFileDecoder.DetectBom(start) is not { } bomEncoding) { return start; }
+        if (bomEncoding is not UTF8Encoding) { _transcoding = (bomEncoding, bomEncoding.GetDecoder()); }
+        return start[bomEncoding.Preamble.Length..];
     }
 
-    private int Fill(int held)
+    private int Fill(int bufferedBytes)
     {
-        int read = input.Read(_buffer, held, _buffer.Length - held);
+        int read = input.Read(_buffer, bufferedBytes, _buffer.Length - bufferedBytes);
         _hasEnded = read == 0;
-        return held + read;
+        return bufferedBytes + read;
     }
 
     private ReadOnlyMemory<byte> ToUtf8(ReadOnlyMemory<byte> bytes)
@@ -92,7 +92,7 @@ internal sealed class SavedTextStream(Stream input) : Stream
         }
         catch (DecoderFallbackException e)
         {
-            throw SavedText.Invalid(transcoding.Encoding, bytes.Span, e, _line);
+            throw TextFileDecoder.CreateDecodingError(transcoding.Encoding, bytes.Span, e, _line);
         }
     }
 }

@@ -27,5 +27,5 @@ internal static class WindowsErrors
     private const int Win32 = unchecked((int)0x80070000);
 
     /// <summary>Returns the Win32 error code of an HResult.</summary>
-    public static int NumberOf(int error) => error & 0xFFFF;
+    public static int Win32CodeOf(int error) => error & 0xFFFF;
 }

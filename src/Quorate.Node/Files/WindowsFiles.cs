@@ -25,24 +25,24 @@ internal static partial class WindowsFiles
     private const int PlainDispositionInfo = 4; // FileDispositionInfo.
     private const byte PosixSemantics = 2;
     private const byte EnableFlag = 1; // The flag that requests the deletion, or the replacement of an existing target.
-    private const int NewNameAt = 20; // The name's offset in FILE_RENAME_INFO on 64-bit systems.
+    private const int NewNameOffset = 20; // The name's offset in FILE_RENAME_INFO on 64-bit systems.
 
-    private const uint ToAddFiles = 0x2;
-    private const uint ToAddDirectories = 0x4;
-    private const uint ToAppend = 0x4;
-    private const uint ToDelete = 0x10000;
-    private const uint ToWrite = 0x40000000;
+    private const uint AddFileAccess = 0x2;
+    private const uint AddSubdirectoryAccess = 0x4;
+    private const uint AppendAccess = 0x4;
+    private const uint DeleteAccess = 0x10000;
+    private const uint WriteAccess = 0x40000000;
     private const uint ShareAll = 7;
     private const uint OpenExisting = 3;
     private const uint OpenAlways = 4;
-    private const uint AlsoDirectories = 0x02000000; // FILE_FLAG_BACKUP_SEMANTICS, which allows opening a directory.
-    private const uint LinkItself = 0x00200000; // FILE_FLAG_OPEN_REPARSE_POINT.
+    private const uint BackupSemantics = 0x02000000; // FILE_FLAG_BACKUP_SEMANTICS, which allows opening a directory.
+    private const uint OpenReparsePoint = 0x00200000; // FILE_FLAG_OPEN_REPARSE_POINT.
     private const uint ReplaceExisting = 1;
 
     // How long calls are retried. Virus scanners and indexers open new files, and some block writes, renames and
     // deletions meanwhile.
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(10);
 
     /// <summary>
     /// Creates a directory that only this user, the system and administrators can access. Does nothing if it exists.
@@ -57,26 +57,26 @@ internal static partial class WindowsFiles
     }
 
     /// <summary>Returns the reason why a path cannot be a data directory, or null if it can.</summary>
-    public static DiskException? Objection(string path)
+    public static DiskException? CheckDataDirectory(string path)
     {
         string existing = path;
-        while (!Path.Exists(existing) && Path.GetDirectoryName(existing) is { } above) { existing = above; }
+        while (!Path.Exists(existing) && Path.GetDirectoryName(existing) is { } parent) { existing = parent; }
         if (File.Exists(existing)) { return DiskExceptions.FromErrno(WindowsErrors.NotDirectory, "use", existing); }
-        using SafeFileHandle directory = Open(existing, existing == path ? ToAddFiles | ToAddDirectories : ToAddDirectories, OpenExisting, AlsoDirectories);
+        using SafeFileHandle directory = Open(existing, existing == path ? AddFileAccess | AddSubdirectoryAccess : AddSubdirectoryAccess, OpenExisting, BackupSemantics);
         return directory.IsInvalid ? DiskExceptions.FromErrno(Marshal.GetHRForLastWin32Error(), "use", existing) : null;
     }
 
     /// <summary>Measures the volume that holds a directory, which may be mounted below another volume.</summary>
-    public static DiskSpace Space(string path) => GetDiskFreeSpace(path, out long free, out long total, 0) != 0
+    public static DiskSpace GetDiskSpace(string path) => GetDiskFreeSpace(path, out long free, out long total, 0) != 0
         ? new DiskSpace(total, free)
         : throw DiskExceptions.FromErrno(Marshal.GetHRForLastWin32Error(), "measure", path);
 
     /// <summary>Opens a file, and lets other handles read, write and delete it.</summary>
-    public static SafeFileHandle Open(string path, FileMode how, FileAccess access)
+    public static SafeFileHandle Open(string path, FileMode mode, FileAccess access)
     {
-        for (long begin = Stopwatch.GetTimestamp(); ; Thread.Sleep(Pause))
+        for (long begin = Stopwatch.GetTimestamp(); ; Thread.Sleep(RetryDelay))
         {
-            try { return File.OpenHandle(path, how, access, FileShare.ReadWrite | FileShare.Delete); }
+            try { return File.OpenHandle(path, mode, access, FileShare.ReadWrite | FileShare.Delete); }
             catch (IOException e) when (DiskExceptions.FaultOf(e.HResult) == DiskFault.InUse && Stopwatch.GetElapsedTime(begin) < RetryTimeout)
             {
                 // Another program has the file open.
@@ -88,7 +88,7 @@ internal static partial class WindowsFiles
     /// <param name="path">The absolute path.</param>
     public static SafeFileHandle OpenToAppend(string path)
     {
-        SafeFileHandle file = Open(path, ToAppend, OpenAlways, flags: 0);
+        SafeFileHandle file = Open(path, AppendAccess, OpenAlways, flags: 0);
         if (!file.IsInvalid) { return file; }
         int error = Marshal.GetHRForLastWin32Error();
         file.Dispose();
@@ -111,42 +111,45 @@ internal static partial class WindowsFiles
 
     /// <summary>Removes the name of a file, or an empty directory.</summary>
     /// <param name="path">The absolute path.</param>
-    /// <param name="name">The name for error messages.</param>
-    public static void Delete(string path, string name) => Call("delete", name, () =>
+    /// <param name="displayName">The name for error messages.</param>
+    public static void Delete(string path, string displayName) => CallWithRetry("delete", displayName, () =>
     {
-        int error = Set(path, DispositionInfo, [EnableFlag | PosixSemantics, 0, 0, 0]);
-        return IsUnsupported(error) ? Set(path, PlainDispositionInfo, [EnableFlag]) : error;
+        int error = SetInformationByPath(path, DispositionInfo, [EnableFlag | PosixSemantics, 0, 0, 0]);
+        return IsUnsupported(error) ? SetInformationByPath(path, PlainDispositionInfo, [EnableFlag]) : error;
     });
 
     /// <summary>Removes a directory and all it holds; does nothing if it does not exist.</summary>
     /// <param name="path">The absolute path.</param>
-    /// <param name="name">The name for error messages.</param>
-    public static void DeleteDirectory(string path, string name)
+    /// <param name="displayName">The name for error messages.</param>
+    public static void DeleteDirectory(string path, string displayName)
     {
         var directory = new DirectoryInfo(path);
         if (!directory.Exists) { return; }
         if (directory.LinkTarget is null)
         {
-            foreach (FileInfo file in directory.GetFiles()) { Delete(file.FullName, name); }
-            foreach (DirectoryInfo below in directory.GetDirectories()) { DeleteDirectory(below.FullName, name); }
+            foreach (FileInfo file in directory.GetFiles()) { Delete(file.FullName, displayName); }
+            foreach (DirectoryInfo subdirectory in directory.GetDirectories())
+            {
+                DeleteDirectory(subdirectory.FullName, displayName);
+            }
         }
 
-        Delete(path, name);
+        Delete(path, displayName);
     }
 
     /// <summary>Renames a file or directory, and replaces any file that has the new name.</summary>
     /// <param name="from">The old absolute path.</param>
     /// <param name="to">The new absolute path.</param>
-    /// <param name="name">The name for error messages.</param>
-    public static void Rename(string from, string to, string name) => Call("rename", name, () =>
+    /// <param name="displayName">The name for error messages.</param>
+    public static void Rename(string from, string to, string displayName) => CallWithRetry("rename", displayName, () =>
     {
         // FILE_RENAME_INFO: flags, a directory handle (none), the new name's length in bytes, and the name.
         string target = LongPath(to);
-        byte[] information = new byte[NewNameAt + (2 * target.Length) + 2];
+        byte[] information = new byte[NewNameOffset + (2 * target.Length) + 2];
         information[0] = EnableFlag | PosixSemantics;
-        BinaryPrimitives.WriteInt32LittleEndian(information.AsSpan(NewNameAt - sizeof(int)), 2 * target.Length);
-        MemoryMarshal.AsBytes(target.AsSpan()).CopyTo(information.AsSpan(NewNameAt));
-        int error = Set(from, RenameInfo, information);
+        BinaryPrimitives.WriteInt32LittleEndian(information.AsSpan(NewNameOffset - sizeof(int)), 2 * target.Length);
+        MemoryMarshal.AsBytes(target.AsSpan()).CopyTo(information.AsSpan(NewNameOffset));
+        int error = SetInformationByPath(from, RenameInfo, information);
         if (IsUnsupported(error)) { error = MoveFile(LongPath(from), target, ReplaceExisting) != 0 ? 0 : Marshal.GetHRForLastWin32Error(); }
 
         // Windows reports "access denied" for a directory below which a file is open.
@@ -155,54 +158,58 @@ internal static partial class WindowsFiles
 
     /// <summary>Creates a hard link.</summary>
     /// <param name="existing">The file's absolute path.</param>
-    /// <param name="added">The link's absolute path.</param>
-    /// <param name="name">The name for error messages.</param>
-    public static void Link(string existing, string added, string name)
+    /// <param name="linkPath">The link's absolute path.</param>
+    /// <param name="displayName">The name for error messages.</param>
+    public static void Link(string existing, string linkPath, string displayName)
     {
-        if (CreateHardLink(LongPath(added), LongPath(existing), 0) == 0) { throw DiskExceptions.FromLink(Marshal.GetHRForLastWin32Error(), name); }
+        if (CreateHardLink(LongPath(linkPath), LongPath(existing), 0) == 0) { throw DiskExceptions.FromLinkError(Marshal.GetHRForLastWin32Error(), displayName); }
     }
 
     /// <summary>Makes the names in a directory durable.</summary>
     /// <param name="path">The absolute path.</param>
-    /// <param name="name">The name for error messages.</param>
-    public static void SyncDirectory(string path, string name)
+    /// <param name="displayName">The name for error messages.</param>
+    public static void SyncDirectory(string path, string displayName)
     {
-        using SafeFileHandle directory = Open(path, ToWrite, OpenExisting, AlsoDirectories);
-        if (directory.IsInvalid) { throw DiskExceptions.FromErrno(Marshal.GetHRForLastWin32Error(), "open", name); }
-        Sync(directory, name);
+        using SafeFileHandle directory = Open(path, WriteAccess, OpenExisting, BackupSemantics);
+        if (directory.IsInvalid)
+        {
+            throw DiskExceptions.FromErrno(Marshal.GetHRForLastWin32Error(), "open", displayName);
+        }
+
+        Sync(directory, displayName);
     }
 
     /// <summary>Makes a file's writes durable, and flushes the drive's cache.</summary>
     /// <param name="file">A handle that is open for writing.</param>
-    /// <param name="name">The name for error messages.</param>
-    public static void Sync(SafeFileHandle file, string name)
+    /// <param name="displayName">The name for error messages.</param>
+    public static void Sync(SafeFileHandle file, string displayName)
     {
-        if (FlushFileBuffers(file) == 0) { throw DiskExceptions.FromErrno(Marshal.GetHRForLastWin32Error(), "sync", name); }
+        if (FlushFileBuffers(file) == 0) { throw DiskExceptions.FromErrno(Marshal.GetHRForLastWin32Error(), "sync", displayName); }
     }
 
-    private static void Call(string operation, string name, Func<int> call)
+    private static void CallWithRetry(string operation, string displayName, Func<int> call)
     {
         long begin = Stopwatch.GetTimestamp();
         int error;
         while ((error = call()) is WindowsErrors.AccessDenied or WindowsErrors.SharingViolation or WindowsErrors.LockViolation && Stopwatch.GetElapsedTime(begin) < RetryTimeout)
         {
-            Thread.Sleep(Pause);
+            Thread.Sleep(RetryDelay);
         }
 
-        if (error != 0) { throw DiskExceptions.FromErrno(error, operation, name); }
+        if (error != 0) { throw DiskExceptions.FromErrno(error, operation, displayName); }
     }
 
     // The change takes effect when the handle is closed, which is before this method returns.
-    private static int Set(string path, int kind, ReadOnlySpan<byte> information)
+    private static int SetInformationByPath(string path, int kind, ReadOnlySpan<byte> information)
     {
-        using SafeFileHandle file = Open(path, ToDelete, OpenExisting, AlsoDirectories | LinkItself);
+        using SafeFileHandle file = Open(path, DeleteAccess, OpenExisting, BackupSemantics | OpenReparsePoint);
         return file.IsInvalid || SetFileInformation(file, kind, information, information.Length) == 0 ? Marshal.GetHRForLastWin32Error() : 0;
     }
 
     // The errors of file systems that lack POSIX semantics.
     private static bool IsUnsupported(int error) => error is WindowsErrors.InvalidFunction or WindowsErrors.NotSupported or WindowsErrors.InvalidParameter;
 
-    private static SafeFileHandle Open(string path, uint access, uint how, uint flags) => CreateFile(LongPath(path), access, ShareAll, 0, how, flags, 0);
+    private static SafeFileHandle Open(string path, uint access, uint mode, uint flags) => CreateFile(LongPath(path), access, ShareAll, 0, mode, flags, 0);
 
     // This prefix allows a path of more than 260 characters.
     private static string LongPath(string path) =>

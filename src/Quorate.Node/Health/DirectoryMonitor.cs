@@ -7,7 +7,7 @@ namespace Quorate.Node.Health;
 
 /// <summary>
 /// Stops the node when a file that it needs for a restart is missing. For some immutable files it also detects a
-/// replacement. <see cref="LogFile"/> checks the segment in use with every sync; this class checks the other files,
+/// replacement. <see cref="WalSegmentFile"/> checks the segment in use with every sync; this class checks the other files,
 /// also on an idle member.
 /// </summary>
 /// <param name="root">The data directory.</param>
@@ -22,9 +22,9 @@ internal sealed class DirectoryMonitor(string root, NodeCore core, WriteAheadLog
     // A replaced file can be detected only if the original is open. Files beyond this limit are only checked for
     // existence.
     private readonly long _maxOpen = Platform.HasInodes ? Math.Clamp(OpenFiles.Limit() / 32, 0, 2048) : 0;
-    private readonly Dictionary<RequiredFile, (SafeFileHandle File, FileName Name)> _open = [];
+    private readonly Dictionary<RequiredFile, (SafeFileHandle File, OpenFileIdentity Name)> _openFiles = [];
     private readonly Lock _gate = new();
-    private IEnumerator<RequiredFile>? _pass;
+    private IEnumerator<RequiredFile>? _scan;
     private volatile bool _isDisposed;
 
     /// <summary>Checks the log, and the next batch of the replicas' files. Called once a second.</summary>
@@ -32,7 +32,10 @@ internal sealed class DirectoryMonitor(string root, NodeCore core, WriteAheadLog
     {
         lock (_gate)
         {
-            if (!_isDisposed && FindLost() is { } path && !_isDisposed) { fail(FileName.Loss(FullPath(path))); }
+            if (!_isDisposed && FindLostFile() is { } path && !_isDisposed)
+            {
+                fail(OpenFileIdentity.DeletedOrMovedError(FullPath(path)));
+            }
         }
     }
 
@@ -42,32 +45,32 @@ internal sealed class DirectoryMonitor(string root, NodeCore core, WriteAheadLog
         _isDisposed = true;
         if (!_gate.TryEnter(TimeSpan.FromSeconds(1))) { return; } // The disk hangs.
         Close(static _ => true);
-        _pass?.Dispose();
+        _scan?.Dispose();
         _gate.Exit();
     }
 
     // The node stops requiring a file before it deletes it. A missing file therefore counts as lost only if it is still
     // required after it was found missing.
-    private string? FindLost()
+    private string? FindLostFile()
     {
-        if (FileName.IsMissing(FullPath(DataDirectoryLock.FileName))) { return DataDirectoryLock.FileName; }
+        if (OpenFileIdentity.IsMissing(FullPath(DataDirectoryLock.FileName))) { return DataDirectoryLock.FileName; }
         foreach (string path in log.SegmentPaths)
         {
-            if (FileName.IsMissing(FullPath(path)) && log.SegmentPaths.Contains(path)) { return path; }
+            if (OpenFileIdentity.IsMissing(FullPath(path)) && log.SegmentPaths.Contains(path)) { return path; }
         }
 
-        _pass ??= core.RequiredFiles().GetEnumerator();
+        _scan ??= core.RequiredFiles().GetEnumerator();
         for (int count = 0; count < FilesPerCheck; count++)
         {
-            if (!_pass.MoveNext())
+            if (!_scan.MoveNext())
             {
-                _pass.Dispose();
-                _pass = null;
+                _scan.Dispose();
+                _scan = null;
                 Close(file => !core.Requires(file));
                 break;
             }
 
-            if (IsLost(_pass.Current) && core.Requires(_pass.Current)) { return _pass.Current.Path; }
+            if (IsLost(_scan.Current) && core.Requires(_scan.Current)) { return _scan.Current.Path; }
         }
 
         return null;
@@ -75,24 +78,28 @@ internal sealed class DirectoryMonitor(string root, NodeCore core, WriteAheadLog
 
     private bool IsLost(RequiredFile file)
     {
-        if (_open.TryGetValue(file, out (SafeFileHandle File, FileName Name) known)) { return known.Name.IsLost; }
+        if (_openFiles.TryGetValue(file, out (SafeFileHandle File, OpenFileIdentity Name) opened))
+        {
+            return opened.Name.IsDeletedOrMoved;
+        }
+
         string path = FullPath(file.Path);
-        if (file.IsConstant && _open.Count < _maxOpen)
+        if (file.IsConstant && _openFiles.Count < _maxOpen)
         {
             SafeFileHandle handle = Libc.OpenToRead(path);
             if (handle.IsInvalid) { handle.Dispose(); }
-            else { _open[file] = (handle, new(path, handle)); }
+            else { _openFiles[file] = (handle, new(path, handle)); }
         }
 
-        return FileName.IsMissing(path);
+        return OpenFileIdentity.IsMissing(path);
     }
 
-    private void Close(Func<RequiredFile, bool> which)
+    private void Close(Func<RequiredFile, bool> predicate)
     {
-        foreach (RequiredFile file in _open.Keys.Where(which).ToArray())
+        foreach (RequiredFile file in _openFiles.Keys.Where(predicate).ToArray())
         {
-            _open[file].File.Dispose();
-            _open.Remove(file);
+            _openFiles[file].File.Dispose();
+            _openFiles.Remove(file);
         }
     }
 

@@ -23,9 +23,9 @@ internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor sp
         var problems = new List<HealthProblem>();
         if (space.IsNearlyFull)
         {
-            string lack = space.LacksInodes ? "has nearly no free inodes" : "is nearly full";
-            string except = space.HasSpaceForDefault ? ", except in the keyspace default" : "";
-            problems.Add(new(HealthProblem.DiskSpace, $"the disk {lack}, so writes are refused{except}")
+            string shortage = space.LacksInodes ? "has nearly no free inodes" : "is nearly full";
+            string exemption = space.HasSpaceForDefault ? ", except in the keyspace default" : "";
+            problems.Add(new(HealthProblem.DiskSpace, $"the disk {shortage}, so writes are refused{exemption}")
             {
                 IsLatent = !core.HasRefusedForSpace,
             });
@@ -56,9 +56,9 @@ internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor sp
     {
         foreach (NodeLoop loop in loops.All)
         {
-            (long before, int seconds) = _progress[loop.Index];
+            (long previousTurns, int seconds) = _progress[loop.Index];
             long turns = loop.Turns;
-            _progress[loop.Index] = (turns, seconds = turns == before ? seconds + 1 : 0);
+            _progress[loop.Index] = (turns, seconds = turns == previousTurns ? seconds + 1 : 0);
             if (seconds != NodeLoop.StallSeconds) { continue; }
             log.Write(
                 LogSeverity.Error, "loop-stalled", new LogField("seconds", seconds), new LogField("loop", loop.Index));

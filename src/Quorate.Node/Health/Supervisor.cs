@@ -6,7 +6,7 @@ namespace Quorate.Node.Health;
 /// <param name="Name">The task's name.</param>
 /// <param name="Count">How often it has failed.</param>
 /// <param name="LastError">The type of its last exception.</param>
-/// <param name="IsFailing">True until it has run for <see cref="Supervisor.Probation"/> without a failure.</param>
+/// <param name="IsFailing">True until it has run for <see cref="Supervisor.RecoveryPeriod"/> without a failure.</param>
 public sealed record TaskFailures(string Name, long Count, string LastError, bool IsFailing);
 
 /// <summary>
@@ -22,16 +22,16 @@ public sealed record TaskFailures(string Name, long Count, string LastError, boo
 public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
 {
     /// <summary>The backoff after a first failure.</summary>
-    public static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(100);
+    public static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The maximum backoff.</summary>
-    public static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a restarted task must run without a failure before it counts as healthy.</summary>
-    public static readonly TimeSpan Probation = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan RecoveryPeriod = TimeSpan.FromSeconds(15);
 
     private readonly Lock _gate = new();
-    private readonly SortedDictionary<string, Record> _records = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, FailureState> _failures = new(StringComparer.Ordinal);
     private readonly LineLimiter _limiter = new(TimeSpan.FromSeconds(10));
     private volatile bool _isDisposed;
 
@@ -48,8 +48,8 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
         {
             lock (_gate)
             {
-                return [.. _records.Select(one => new TaskFailures(
-                    one.Key, one.Value.Count, one.Value.LastError, IsFailing(one.Value)))];
+                return [.. _failures.Select(pair => new TaskFailures(
+                    pair.Key, pair.Value.Count, pair.Value.LastError, IsFailing(pair.Value)))];
             }
         }
     }
@@ -74,8 +74,8 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
             }
             catch (Exception failure) when (this != None)
             {
-                TimeSpan pause = Report(name, failure);
-                await Task.Delay(pause, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                TimeSpan backoff = Report(name, failure);
+                await Task.Delay(backoff, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
         while (!stop.IsCancellationRequested && !_isDisposed);
@@ -87,7 +87,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     /// <param name="action">The action. A call may still be running after the disposal.</param>
     public IDisposable Every(string name, TimeSpan period, Action action)
     {
-        var timer = new PeriodicTimer(period, time is MemberClock member ? member.Upkeep : time);
+        var timer = new PeriodicTimer(period, time is MemberClock member ? member.Coalescing : time);
         _ = RunAsync(name, async () =>
         {
             while (await timer.WaitForNextTickAsync().ConfigureAwait(false)) { action(); }
@@ -103,16 +103,16 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     public TimeSpan Report(string name, Exception failure, string subject = "-")
     {
         ArgumentNullException.ThrowIfNull(failure);
-        if (_isDisposed && this != None && failure is OperationCanceledException) { return MinPause; }
-        TimeSpan pause = MaxPause;
+        if (_isDisposed && this != None && failure is OperationCanceledException) { return MinBackoff; }
+        TimeSpan backoff = MaxBackoff;
         try
         {
-            pause = Count(name, failure);
+            backoff = Count(name, failure);
             if (_limiter.MayWrite(name, out long suppressed))
             {
                 log.Write(
                     LogSeverity.Error, "task-failed", new("task", name), new("subject", subject),
-                    new("retry-ms", (long)pause.TotalMilliseconds), new("suppressed", suppressed),
+                    new("retry-ms", (long)backoff.TotalMilliseconds), new("suppressed", suppressed),
                     new("reason", failure.ToString()));
             }
         }
@@ -121,7 +121,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
             // The task must be restarted even if there is no memory for the report.
         }
 
-        return pause;
+        return backoff;
     }
 
     /// <summary>Stops restarting tasks.</summary>
@@ -134,15 +134,15 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     {
         lock (_gate)
         {
-            Record? last = _records.GetValueOrDefault(name);
-            TimeSpan pause = last is null || !IsFailing(last) ? MinPause
-                : last.Pause * 2 < MaxPause ? last.Pause * 2 : MaxPause;
-            _records[name] = new((last?.Count ?? 0) + 1, failure.GetType().Name, time.GetTimestamp(), pause);
-            return pause;
+            FailureState? last = _failures.GetValueOrDefault(name);
+            TimeSpan backoff = last is null || !IsFailing(last) ? MinBackoff
+                : last.Backoff * 2 < MaxBackoff ? last.Backoff * 2 : MaxBackoff;
+            _failures[name] = new((last?.Count ?? 0) + 1, failure.GetType().Name, time.GetTimestamp(), backoff);
+            return backoff;
         }
     }
 
-    private bool IsFailing(Record record) => time.GetElapsedTime(record.Timestamp) < record.Pause + Probation;
+    private bool IsFailing(FailureState state) => time.GetElapsedTime(state.Timestamp) < state.Backoff + RecoveryPeriod;
 
-    private sealed record Record(long Count, string LastError, long Timestamp, TimeSpan Pause);
+    private sealed record FailureState(long Count, string LastError, long Timestamp, TimeSpan Backoff);
 }

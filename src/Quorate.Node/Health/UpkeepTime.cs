@@ -5,7 +5,7 @@ namespace Quorate.Node.Health;
 /// delay, and by at most half a second, so that they expire together. An idle member then wakes its threads once for
 /// all of them.
 /// </summary>
-internal sealed class UpkeepTime(MemberClock clock) : TimeProvider
+internal sealed class CoalescingClock(MemberClock clock) : TimeProvider
 {
     private const long MaxStepMilliseconds = 1000;
 

@@ -31,7 +31,7 @@ internal sealed class LineFormatter
         {
             case LogFormat.Logfmt:
                 line.Append("time=").Append(time).Append(" level=").Append(level).Append(" event=").Append(name);
-                foreach (LogField field in fields) { AppendText(line.Append(' '), field); }
+                foreach (LogField field in fields) { AppendLogfmt(line.Append(' '), field); }
                 break;
             case LogFormat.Json:
                 AppendJson(line.Append('{'), new("level", level));
@@ -42,7 +42,7 @@ internal sealed class LineFormatter
                 line.Append('}');
                 break;
             default:
-                line.Append(time).Append('\t').Append(level).Append('\t').Append(OneLine(Message(name, fields))).Append("\t{");
+                line.Append(time).Append('\t').Append(level).Append('\t').Append(EscapeControls(Message(name, fields))).Append("\t{");
                 AppendJson(line, new("event", name));
                 foreach (LogField field in fields) { AppendExtraField(line, field); }
                 line.Append('}');
@@ -76,15 +76,15 @@ internal sealed class LineFormatter
             .Append(JsonEncodedText.Encode(value, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)).Append('"');
     }
 
-    private static void AppendText(StringBuilder line, LogField field)
+    private static void AppendLogfmt(StringBuilder line, LogField field)
     {
         line.Append(field.Key).Append('=');
         if (field.Value.Length > 0 && !field.Value.AsSpan().ContainsAny(" \"=\\") && !HasControl(field.Value)) { line.Append(field.Value); }
-        else { line.Append('"').Append(OneLine(field.Value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal))).Append('"'); }
+        else { line.Append('"').Append(EscapeControls(field.Value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal))).Append('"'); }
     }
 
     // Control characters are escaped, so that a remote party cannot forge a line.
-    private static string OneLine(string text)
+    private static string EscapeControls(string text)
     {
         if (!HasControl(text)) { return text; }
         var line = new StringBuilder(text.Length + 16);

@@ -34,8 +34,8 @@ public sealed class LineLog : INodeLog, IDisposable
     private readonly LogSeverity _minSeverity;
     private readonly Thread _writer;
     private long _dropped;
-    private bool _busy;
-    private bool _closed;
+    private bool _isWriting;
+    private bool _isClosed;
 
     /// <summary>Starts a log.</summary>
     /// <param name="stream">The destination, which the log does not close.</param>
@@ -67,7 +67,7 @@ public sealed class LineLog : INodeLog, IDisposable
         string line = _formatter.Render(severity, name, fields);
         lock (_gate)
         {
-            if (_closed) { return; }
+            if (_isClosed) { return; }
             if (_lines.Count >= MaxWaiting)
             {
                 _dropped++;
@@ -83,12 +83,12 @@ public sealed class LineLog : INodeLog, IDisposable
     /// <param name="timeout">The maximum wait.</param>
     public void Flush(TimeSpan timeout)
     {
-        long until = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
+        long deadline = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
         lock (_gate)
         {
-            while (_lines.Count > 0 || _busy)
+            while (_lines.Count > 0 || _isWriting)
             {
-                long left = until - Environment.TickCount64;
+                long left = deadline - Environment.TickCount64;
                 if (left <= 0 || !Monitor.Wait(_gate, (int)left)) { return; }
             }
         }
@@ -100,7 +100,7 @@ public sealed class LineLog : INodeLog, IDisposable
         Flush(TimeSpan.FromSeconds(1));
         lock (_gate)
         {
-            _closed = true;
+            _isClosed = true;
             Monitor.PulseAll(_gate);
         }
     }
@@ -112,9 +112,9 @@ public sealed class LineLog : INodeLog, IDisposable
             string line;
             lock (_gate)
             {
-                _busy = false;
+                _isWriting = false;
                 Monitor.PulseAll(_gate);
-                while (_lines.Count == 0 && !_closed) { Monitor.Wait(_gate); }
+                while (_lines.Count == 0 && !_isClosed) { Monitor.Wait(_gate); }
                 if (_lines.Count == 0) { return; }
                 line = _lines.Dequeue();
                 if (_dropped > 0 && _lines.Count == 0)
@@ -123,7 +123,7 @@ public sealed class LineLog : INodeLog, IDisposable
                     _dropped = 0;
                 }
 
-                _busy = true;
+                _isWriting = true;
             }
 
             byte[] bytes = Encoding.UTF8.GetBytes(line);

@@ -10,52 +10,56 @@ internal sealed class EntryTimes
     public const int MaxInFlight = 1024;
 
     // The ring's size once it is queried: half a second of a busy shard, in 128 KiB.
-    public const int Remembered = 4096;
+    public const int QueriedCapacity = 4096;
 
     // The length is a power of two. The ring has the stamps of the last entries up to _appended, at index modulo
     // length.
     private Stamps[] _ring = new Stamps[16];
 
     // The last index that was stamped at each stage. A truncation lowers the first two, and the others never fall.
-    private ulong _logged;
+    private ulong _appended;
     private ulong _synced;
     private ulong _committed;
     private ulong _applied;
 
     // Records the log's progress. All events of one loop iteration get the same timestamp.
-    public void Note(long now, LogIndex last, LogIndex durable, LogIndex commit)
+    public void RecordProgress(long now, LogIndex last, LogIndex durable, LogIndex commit)
     {
         // Entries that replace a truncated suffix get new timestamps.
-        (_logged, _synced) = (Math.Min(_logged, last.Value), Math.Min(_synced, durable.Value));
+        (_appended, _synced) = (Math.Min(_appended, last.Value), Math.Min(_synced, durable.Value));
         if (last.Value > commit.Value && last.Value - commit.Value > (ulong)_ring.Length && _ring.Length < MaxInFlight)
         {
             Grow();
         }
 
-        for (ulong i = First(_logged, last.Value); i <= last.Value; i++) { At(i) = new Stamps { Logged = now }; }
-        for (ulong i = First(_synced, durable.Value); i <= durable.Value; i++) { At(i).Synced = now; }
-        for (ulong i = First(_committed, commit.Value); i <= commit.Value; i++) { At(i).Agreed = now; }
-        (_logged, _synced, _committed) = (last.Value, durable.Value, Math.Max(_committed, commit.Value));
+        for (ulong i = FirstInRing(_appended, last.Value); i <= last.Value; i++)
+        {
+            At(i) = new Stamps { Appended = now };
+        }
+
+        for (ulong i = FirstInRing(_synced, durable.Value); i <= durable.Value; i++) { At(i).Synced = now; }
+        for (ulong i = FirstInRing(_committed, commit.Value); i <= commit.Value; i++) { At(i).Committed = now; }
+        (_appended, _synced, _committed) = (last.Value, durable.Value, Math.Max(_committed, commit.Value));
     }
 
     public void Applied(long now, LogIndex index)
     {
-        ulong last = Math.Min(index.Value, _logged); // Entries that a snapshot covers were never appended here.
-        for (ulong i = First(_applied, last); i <= last; i++) { At(i).Applied = now; }
+        ulong last = Math.Min(index.Value, _appended); // Entries that a snapshot covers were never appended here.
+        for (ulong i = FirstInRing(_applied, last); i <= last; i++) { At(i).Applied = now; }
         _applied = Math.Max(_applied, last);
     }
 
-    public void Remember()
+    public void GrowForQueries()
     {
-        while (_ring.Length < Remembered) { Grow(); }
+        while (_ring.Length < QueriedCapacity) { Grow(); }
     }
 
     // Returns zeros if the entry is not in the ring.
-    public Stamps Of(LogIndex entry) =>
-        entry != LogIndex.Zero && entry.Value <= _logged && _logged - entry.Value < (ulong)_ring.Length ? At(entry.Value) : default;
+    public Stamps StampsOf(LogIndex entry) =>
+        entry != LogIndex.Zero && entry.Value <= _appended && _appended - entry.Value < (ulong)_ring.Length ? At(entry.Value) : default;
 
     // Returns the first index after `previous` that fits into the ring. A snapshot may skip millions of indexes.
-    private ulong First(ulong before, ulong now) => Math.Max(before + 1, now >= (ulong)_ring.Length ? now - (ulong)_ring.Length + 1 : 1);
+    private ulong FirstInRing(ulong previous, ulong last) => Math.Max(previous + 1, last >= (ulong)_ring.Length ? last - (ulong)_ring.Length + 1 : 1);
 
     private ref Stamps At(ulong index) => ref _ring[index & (ulong)(_ring.Length - 1)];
 
@@ -63,14 +67,14 @@ internal sealed class EntryTimes
     {
         Stamps[] old = _ring;
         _ring = new Stamps[old.Length * 2];
-        for (ulong i = _logged >= (ulong)old.Length ? _logged - (ulong)old.Length + 1 : 1; i <= _logged; i++) { At(i) = old[i & (ulong)(old.Length - 1)]; }
+        for (ulong i = _appended >= (ulong)old.Length ? _appended - (ulong)old.Length + 1 : 1; i <= _appended; i++) { At(i) = old[i & (ulong)(old.Length - 1)]; }
     }
 
     public struct Stamps
     {
-        public long Logged;
+        public long Appended;
         public long Synced;
-        public long Agreed;
+        public long Committed;
         public long Applied;
     }
 }

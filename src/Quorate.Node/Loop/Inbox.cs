@@ -37,36 +37,36 @@ internal readonly record struct InboxItem(
 internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 {
     private const int SmallBytes = 4096;
-    private const int MaxHelpBytes = 32 * 1024; // An entry with about a hundred small writes.
+    private const int MaxInlineBytes = 32 * 1024; // An entry with about a hundred small writes.
 
     private readonly object _gate = new();
     private readonly InboxLimits _limits = new(maxRequests, maxRequestBytes);
 
     // Posts append to _incoming, which has _count items. The current turn reads _taken, which has _takenCount.
-    private InboxItem[] _filling = new InboxItem[256];
+    private InboxItem[] _incoming = new InboxItem[256];
     private InboxItem[] _taken = new InboxItem[256];
     private int _count;
     private int _takenCount;
 
     // Invariant: at most one thread runs the loop, so _ownerRuns and _runsInline are never both true. Another thread
     // can claim the loop only while _ownerSleeps, and the owner waits in Take until that claim has ended.
-    private bool _loopRuns;
-    private bool _isHelped;
-    private bool _loopSleeps; // The owner waits in Take for items, and no post has woken it yet.
-    private bool _isLoopNeeded; // The owner must run the next turn, so no other thread may claim it.
+    private bool _ownerRuns;
+    private bool _runsInline;
+    private bool _ownerSleeps; // The owner waits in Take for items, and no post has woken it yet.
+    private bool _isOwnerNeeded; // The owner must run the next turn, so no other thread may claim it.
     private bool _mustPause; // From TryPause until Resume. No turn begins meanwhile, unless _needsTurnAfterPause.
-    private bool _isTurnOwed; // The loop gets one turn after each pause, so repeated pauses cannot starve it.
-    private bool _owesPauseNotice; // TryPause has failed, and OnPaused has not been called yet.
+    private bool _needsTurnAfterPause; // The loop gets one turn after each pause, so repeated pauses cannot starve it.
+    private bool _mustNotifyPaused; // TryPause has failed, and OnPaused has not been called yet.
     private volatile bool _isClosed; // Never becomes false again.
 
     /// <summary>Maps a shard to the first shard of its keyspace.</summary>
     public Func<ShardId, ShardId> KeyspaceOf { get; init; } = static shard => shard;
 
     /// <summary>Called at the end of the turn that made <see cref="TryPause"/> fail.</summary>
-    public Action? Paused { get; init; }
+    public Action? OnPaused { get; init; }
 
     /// <summary>False if only the loop's own thread may run it.</summary>
-    public bool AcceptsHelp { get; init; } = true;
+    public bool AllowsInlineTurns { get; init; } = true;
 
     public bool IsClosed => _isClosed;
 
@@ -81,25 +81,26 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     /// <summary>True if the inline thread can handle the waiting items sooner than the owner would wake up.</summary>
     public bool HasFewItems
     {
-        get { lock (_gate) { return !_mustPause && (_count is 1 or 2 || (_count > 0 && DoorThread.IsLent)); } }
+        get { lock (_gate) { return !_mustPause
+            && (_count is 1 or 2 || (_count > 0 && DoorThread.AllowsInlineWork)); } }
     }
 
     /// <summary>Posts a request. Returns null, or the reason why it is refused.</summary>
     /// <param name="item">The request.</param>
     /// <param name="shard">Its shard.</param>
     /// <param name="commandBytes">The size of its command.</param>
-    /// <param name="helps">True if the caller must run a turn, and then call <see cref="EndHelp"/>.</param>
-    /// <param name="isDeferred">True if the caller will call <see cref="HelpOrWake"/> instead.</param>
+    /// <param name="runsInline">True if the caller must run a turn, and then call <see cref="EndInline"/>.</param>
+    /// <param name="isDeferred">True if the caller will call <see cref="ClaimOrWake"/> instead.</param>
     public RequestOutcome? PostRequest(
-        in InboxItem item, ShardId shard, int commandBytes, out bool helps, bool isDeferred = false)
+        in InboxItem item, ShardId shard, int commandBytes, out bool runsInline, bool isDeferred = false)
     {
-        helps = false;
+        runsInline = false;
         lock (_gate)
         {
             if (_isClosed) { return RequestOutcome.Stopping; }
             if (!_limits.TryAdd(shard, commandBytes, KeyspaceOf)) { return RequestOutcome.TooBusy; }
             Requests++;
-            helps = !isDeferred && !DoorThread.HasMore && TryBeginHelp();
+            runsInline = !isDeferred && !DoorThread.HasMoreRequests && TryClaimIfEmpty();
             Add(item, wakes: !isDeferred);
             return null;
         }
@@ -141,39 +142,40 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     /// <summary>
     /// Posts this loop's durable log batches, and returns true if the caller must run the turn. The sync thread runs it
     /// only for a small batch, because it should sync the next ones while a large one is applied. The size limit is
-    /// higher if <paramref name="hasTime"/> is true, which means that no batch waits for an fsync and the member has
+    /// higher if <paramref name="isSyncIdle"/> is true, which means that no batch waits for an fsync and the member has
     /// peers. The turn then often only sends an acknowledgement.
     /// </summary>
-    public bool PostPersisted(List<LogBatch> batches, int loop, bool mayHelp, bool isDeferred, bool hasTime)
+    public bool PostPersisted(List<LogBatch> batches, int loop, bool mayInline, bool isDeferred, bool isSyncIdle)
     {
         long bytes = 0;
         foreach (LogBatch batch in batches) { bytes += batch.Loop == loop ? batch.Records.Bytes : 0; }
         bool isSmall =
-            DoorThread.IsLent || (hasTime ? bytes <= MaxHelpBytes : batches.Count == 1 && bytes <= SmallBytes);
+            DoorThread.AllowsInlineWork
+                || (isSyncIdle ? bytes <= MaxInlineBytes : batches.Count == 1 && bytes <= SmallBytes);
         lock (_gate)
         {
             if (_isClosed) { return false; }
-            bool helps = mayHelp && isSmall && TryBeginHelp();
+            bool runsInline = mayInline && isSmall && TryClaimIfEmpty();
             foreach (LogBatch batch in batches)
             {
                 if (batch.Loop == loop) { Add(new InboxItem(InboxKind.Persisted, batch), wakes: !isDeferred); }
             }
 
-            return helps;
+            return runsInline;
         }
     }
 
     /// <summary>
     /// Posts a peer's frame. Returns true if the caller must run the turn inline. That happens only for small frames.
     /// </summary>
-    public bool PostFrame(in InboxItem item, bool mayHelp)
+    public bool PostFrame(in InboxItem item, bool mayInline)
     {
         lock (_gate)
         {
             if (_isClosed) { return false; }
-            bool helps = mayHelp && item.Frame.Length <= MaxHelpBytes && TryBeginHelp();
+            bool runsInline = mayInline && item.Frame.Length <= MaxInlineBytes && TryClaimIfEmpty();
             Add(item);
-            return helps;
+            return runsInline;
         }
     }
 
@@ -181,37 +183,37 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     /// Call it after posts that did not wake the loop. Returns true if the caller must run the turn, and otherwise
     /// wakes the loop if items are waiting.
     /// </summary>
-    public bool HelpOrWake(bool mayHelp)
+    public bool ClaimOrWake(bool mayInline)
     {
         lock (_gate)
         {
             if (_count == 0) { return false; }
-            if (mayHelp && TryTakeLoop()) { return true; }
+            if (mayInline && TryClaimLoop()) { return true; }
             Wake();
             return false;
         }
     }
 
     /// <summary>Takes all waiting items. Only the thread that has claimed the loop may call it.</summary>
-    public ReadOnlySpan<InboxItem> TakeToHelp()
+    public ReadOnlySpan<InboxItem> TakeInline()
     {
         lock (_gate)
         {
-            CheckHelper();
+            AssertInline();
             return TakeAll();
         }
     }
 
     /// <summary>Releases the caller's claim on the loop. The owner continues if any work is left.</summary>
-    public void EndHelp(bool hasMore)
+    public void EndInline(bool hasMore)
     {
         lock (_gate)
         {
-            CheckHelper();
-            _isHelped = false;
-            _isLoopNeeded = hasMore || _isClosed;
-            NoticePause();
-            if (_count > 0 || _isLoopNeeded || !_loopSleeps) { Monitor.PulseAll(_gate); }
+            AssertInline();
+            _runsInline = false;
+            _isOwnerNeeded = hasMore || _isClosed;
+            NotifyIfPaused();
+            if (_count > 0 || _isOwnerNeeded || !_ownerSleeps) { Monitor.PulseAll(_gate); }
         }
     }
 
@@ -223,29 +225,29 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     {
         lock (_gate)
         {
-            _loopRuns = false;
-            NoticePause();
+            _ownerRuns = false;
+            NotifyIfPaused();
             if (_count == 0 && timeoutMilliseconds > 0 && !_isClosed)
             {
                 do
                 {
-                    _loopSleeps = true;
+                    _ownerSleeps = true;
                     Monitor.Wait(_gate, timeoutMilliseconds);
-                    _loopSleeps = false;
+                    _ownerSleeps = false;
                 }
-                while (_isHelped && !_isClosed); // An inline turn runs the due ticks too.
+                while (_runsInline && !_isClosed); // An inline turn runs the due ticks too.
             }
 
-            while (_isHelped || (_mustPause && !_isTurnOwed)) { Monitor.Wait(_gate); }
-            (_isLoopNeeded, _isTurnOwed, _loopRuns) = (false, false, true);
+            while (_runsInline || (_mustPause && !_needsTurnAfterPause)) { Monitor.Wait(_gate); }
+            (_isOwnerNeeded, _needsTurnAfterPause, _ownerRuns) = (false, false, true);
             return TakeAll();
         }
     }
 
     /// <summary>Marks the loop's thread as running before its first <see cref="Take"/>.</summary>
-    public void Begin()
+    public void MarkRunning()
     {
-        lock (_gate) { _loopRuns = true; }
+        lock (_gate) { _ownerRuns = true; }
     }
 
     /// <inheritdoc cref="INodeHost.TryPause"/>
@@ -254,8 +256,8 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         lock (_gate)
         {
             _mustPause = true;
-            _owesPauseNotice = _loopRuns || _isHelped || _isTurnOwed;
-            return !_owesPauseNotice;
+            _mustNotifyPaused = _ownerRuns || _runsInline || _needsTurnAfterPause;
+            return !_mustNotifyPaused;
         }
     }
 
@@ -264,7 +266,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     {
         lock (_gate)
         {
-            (_mustPause, _owesPauseNotice, _isLoopNeeded, _isTurnOwed) = (false, false, true, true);
+            (_mustPause, _mustNotifyPaused, _isOwnerNeeded, _needsTurnAfterPause) = (false, false, true, true);
             Monitor.PulseAll(_gate);
         }
     }
@@ -281,46 +283,46 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 
     // OnPaused posts to the system loop's inbox while this lock is held. The system loop never pauses, so the locks are
     // never taken in the opposite order.
-    private void NoticePause()
+    private void NotifyIfPaused()
     {
-        if (!_owesPauseNotice) { return; }
-        _owesPauseNotice = false;
-        Paused?.Invoke();
+        if (!_mustNotifyPaused) { return; }
+        _mustNotifyPaused = false;
+        OnPaused?.Invoke();
     }
 
-    private void CheckHelper() =>
-        Invariant.Holds(_isHelped && !_loopRuns, $"a helper is granted: {_isHelped}, the loop runs: {_loopRuns}");
+    private void AssertInline() =>
+        Invariant.Holds(_runsInline && !_ownerRuns, $"a helper is granted: {_runsInline}, the loop runs: {_ownerRuns}");
 
     private ReadOnlySpan<InboxItem> TakeAll()
     {
         Array.Clear(_taken, 0, _takenCount); // The array must not keep old items alive.
-        (_filling, _taken) = (_taken, _filling);
+        (_incoming, _taken) = (_taken, _incoming);
         (_takenCount, _count) = (_count, 0);
         _limits.Clear();
         return _taken.AsSpan(0, _takenCount);
     }
 
     // Claims the loop only if it sleeps with an empty inbox. That saves a wake-up and overtakes no item.
-    private bool TryBeginHelp() => _count == 0 && TryTakeLoop();
+    private bool TryClaimIfEmpty() => _count == 0 && TryClaimLoop();
 
-    private bool TryTakeLoop()
+    private bool TryClaimLoop()
     {
-        if (!_loopSleeps || _isHelped || _isLoopNeeded || _isClosed || _mustPause) { return false; }
-        _isHelped = AcceptsHelp && DoorThread.MayHelp;
-        return _isHelped;
+        if (!_ownerSleeps || _runsInline || _isOwnerNeeded || _isClosed || _mustPause) { return false; }
+        _runsInline = AllowsInlineTurns && DoorThread.MayRunLoop;
+        return _runsInline;
     }
 
     private void Add(in InboxItem item, bool wakes = true)
     {
-        if (_count == _filling.Length) { Array.Resize(ref _filling, _count * 2); }
-        _filling[_count++] = item;
+        if (_count == _incoming.Length) { Array.Resize(ref _incoming, _count * 2); }
+        _incoming[_count++] = item;
         if (wakes) { Wake(); }
     }
 
     private void Wake()
     {
-        if (!_loopSleeps || _isHelped) { return; }
-        _loopSleeps = false; // One wake-up is enough.
+        if (!_ownerSleeps || _runsInline) { return; }
+        _ownerSleeps = false; // One wake-up is enough.
         Monitor.Pulse(_gate);
     }
 }

@@ -11,10 +11,10 @@ namespace Quorate.Node.Loop;
 /// </summary>
 internal sealed class InboxLimits(int maxRequests, long maxBytes)
 {
-    private const int RequestBytes = 256; // The memory that a request takes in addition to its command.
+    private const int RequestOverheadBytes = 256; // The memory that a request takes in addition to its command.
     private const int ReserveParts = 16;
 
-    private readonly Dictionary<ShardId, Usage> _inReserve = [];
+    private readonly Dictionary<ShardId, Usage> _reserveUsage = [];
     private Usage _system;
     private Usage _data;
 
@@ -23,16 +23,16 @@ internal sealed class InboxLimits(int maxRequests, long maxBytes)
     /// <summary>Counts a request, unless there is no room for it.</summary>
     public bool TryAdd(ShardId shard, int commandBytes, Func<ShardId, ShardId> keyspaceOf)
     {
-        long bytes = RequestBytes + (long)commandBytes;
+        long bytes = RequestOverheadBytes + (long)commandBytes;
         bool isSystem = ShardLoop.IsSystemShard(shard);
         ref Usage usage = ref isSystem ? ref _system : ref _data;
         if (!usage.Fits(bytes, maxRequests, maxBytes)) { return false; }
         if (!isSystem && !usage.Fits(bytes, maxRequests - (maxRequests / 4), maxBytes - (maxBytes / 4)))
         {
             ShardId keyspace = keyspaceOf(shard);
-            Usage own = _inReserve.GetValueOrDefault(keyspace);
-            if (!own.Fits(bytes, maxRequests / ReserveParts, maxBytes / ReserveParts)) { return false; }
-            _inReserve[keyspace] = own.With(bytes);
+            Usage keyspaceUsage = _reserveUsage.GetValueOrDefault(keyspace);
+            if (!keyspaceUsage.Fits(bytes, maxRequests / ReserveParts, maxBytes / ReserveParts)) { return false; }
+            _reserveUsage[keyspace] = keyspaceUsage.With(bytes);
         }
 
         usage = usage.With(bytes);
@@ -43,7 +43,7 @@ internal sealed class InboxLimits(int maxRequests, long maxBytes)
     public void Clear()
     {
         (_system, _data) = (default, default);
-        _inReserve.Clear();
+        _reserveUsage.Clear();
     }
 
     private readonly record struct Usage(int Requests, long Bytes)

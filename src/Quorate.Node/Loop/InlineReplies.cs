@@ -17,15 +17,15 @@ internal static class InlineReplies
 {
     private const int MaxOnDoorThread = 64; // Further replies go to the thread pool, which writes them in parallel.
     private const int GroupSize = 32;
-    private const long PoolMilliseconds = 1000;
+    private const long CooldownMilliseconds = 1000;
 
     private static readonly BoundedPool<Group> SpareGroups = new();
 
     // When a reply last waited for the disk, in Environment.TickCount64.
-    private static long _lastWait = -PoolMilliseconds;
+    private static long _lastWait = -CooldownMilliseconds;
 
     [ThreadStatic]
-    private static bool _isHelping;
+    private static bool _isRunningInline;
 
     // The replies that this thread is running now; null outside RunReplies.
     [ThreadStatic]
@@ -36,10 +36,10 @@ internal static class InlineReplies
 
     // The replies that this thread has kept, and will run in EndInline.
     [ThreadStatic]
-    private static List<IThreadPoolWorkItem>? _completed;
+    private static List<IThreadPoolWorkItem>? _keptReplies;
 
     [ThreadStatic]
-    private static List<IThreadPoolWorkItem>? _spare;
+    private static List<IThreadPoolWorkItem>? _spareList;
 
     [ThreadStatic]
     private static bool _isInTurn;
@@ -49,47 +49,49 @@ internal static class InlineReplies
     private static Group? _group;
 
     [ThreadStatic]
-    private static bool _keepsWrite; // This is not a protocol server's thread, and it has kept one reply, to a write.
+    // This is not a protocol server's thread, and it has kept one reply, to a write.
+    private static bool _hasKeptWriteReply;
 
     // The replies that this thread has yet to write go to the pool, so that they do not wait for the turn.
-    public static void BeginHelp()
+    public static void BeginInline()
     {
         PassToPool();
-        _isHelping = true;
+        _isRunningInline = true;
     }
 
     // Returns true if this thread keeps the reply, which EndInline then runs. `mayRead` says that the reply reads a
     // view. `readsDisk` says that it will probably wait for the disk, so it is not queued behind other replies.
     public static bool TryKeep(IThreadPoolWorkItem completed, bool mayRead, bool readsDisk = false)
     {
-        if (!_isHelping) { return false; }
-        List<IThreadPoolWorkItem> all = _completed ??= [];
-        bool mayGroup = !mayRead && !DoorThread.IsLent && _isInTurn;
-        if (mayGroup && _keepsWrite)
+        if (!_isRunningInline) { return false; }
+        List<IThreadPoolWorkItem> kept = _keptReplies ??= [];
+        bool mayGroup = !mayRead && !DoorThread.AllowsInlineWork && _isInTurn;
+        if (mayGroup && _hasKeptWriteReply)
         {
             // The kept reply joins the group too. If it were sent earlier, its client's next write would not be batched
             // with the others into one log entry.
-            _keepsWrite = false;
-            TryGroup(all[0]);
-            all.Clear();
+            _hasKeptWriteReply = false;
+            TryGroup(kept[0]);
+            kept.Clear();
         }
 
         if (mayGroup && _group is not null) { return false; }
-        if (all.Count >= (DoorThread.IsLent && !readsDisk ? MaxOnDoorThread : 1)) { return false; }
-        if (mayRead && !DoorThread.IsLent && Environment.TickCount64 - Volatile.Read(ref _lastWait) < PoolMilliseconds) { return false; }
-        all.Add(completed);
-        _keepsWrite = mayGroup;
+        if (kept.Count >= (DoorThread.AllowsInlineWork && !readsDisk ? MaxOnDoorThread : 1)) { return false; }
+        if (mayRead && !DoorThread.AllowsInlineWork && Environment.TickCount64 - Volatile.Read(ref _lastWait) < CooldownMilliseconds) { return false; }
+        kept.Add(completed);
+        _hasKeptWriteReply = mayGroup;
         return true;
     }
 
-    public static void EndHelp()
+    public static void EndInline()
     {
-        (_isHelping, _keepsWrite) = (false, false);
-        if (_completed is not { Count: > 0 } completed) { return; }
-        _completed = _spare; // A caller that gets its reply may send a request at once, and so reenter this method.
-        _spare = null;
+        (_isRunningInline, _hasKeptWriteReply) = (false, false);
+        if (_keptReplies is not { Count: > 0 } completed) { return; }
+        // A caller that gets its reply may send a request at once, and so reenter this method.
+        _keptReplies = _spareList;
+        _spareList = null;
         RunReplies(completed);
-        _spare = completed;
+        _spareList = completed;
     }
 
     public static void BeginTurn() => _isInTurn = true;
@@ -111,14 +113,14 @@ internal static class InlineReplies
     }
 
     // Returns true if this thread will run the send after its current replies, so that they share one system call.
-    public static bool TryFollow(IThreadPoolWorkItem send)
+    public static bool TryRunAfterReplies(IThreadPoolWorkItem send)
     {
         _running?.Add(send);
         return _running is not null;
     }
 
     // The thread is about to wait for the disk, so it passes its remaining replies to the pool.
-    public static void NoteWait()
+    public static void OnBlocking()
     {
         if (_running is null) { return; }
         Volatile.Write(ref _lastWait, Environment.TickCount64);

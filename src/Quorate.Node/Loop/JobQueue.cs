@@ -48,13 +48,15 @@ internal sealed class JobQueue(int threads)
     }
 
     private Lane LaneOf(NodeJob job) =>
-        job.IsSystem ? (job.IsMerge ? _systemCompactions : _systemJobs) : (job.IsMerge ? _compactions : _jobs);
+        job.IsSystem
+            ? (job.IsCompaction ? _systemCompactions : _systemJobs)
+            : (job.IsCompaction ? _compactions : _jobs);
 
     // One class of jobs. It serves keyspaces round-robin, and each keyspace's jobs in FIFO order.
     private sealed class Lane
     {
         private readonly Dictionary<ShardId, Queue<NodeJob>> _byKeyspace = [];
-        private readonly Queue<Queue<NodeJob>> _turns = new();
+        private readonly Queue<Queue<NodeJob>> _rotation = new();
 
         public int Running { get; set; }
 
@@ -63,7 +65,7 @@ internal sealed class JobQueue(int threads)
             if (!_byKeyspace.TryGetValue(job.Keyspace, out Queue<NodeJob>? jobs))
             {
                 _byKeyspace[job.Keyspace] = jobs = new();
-                _turns.Enqueue(jobs);
+                _rotation.Enqueue(jobs);
             }
 
             jobs.Enqueue(job);
@@ -71,9 +73,9 @@ internal sealed class JobQueue(int threads)
 
         public NodeJob? Take()
         {
-            if (!_turns.TryDequeue(out Queue<NodeJob>? jobs)) { return null; }
+            if (!_rotation.TryDequeue(out Queue<NodeJob>? jobs)) { return null; }
             NodeJob job = jobs.Dequeue();
-            if (jobs.Count > 0) { _turns.Enqueue(jobs); }
+            if (jobs.Count > 0) { _rotation.Enqueue(jobs); }
             else { _byKeyspace.Remove(job.Keyspace); }
             Running++;
             return job;

@@ -23,7 +23,7 @@ internal sealed class JobRateLimiter : IDisposable
     private long _sampledAt;
     private long _bytes; // Written since the last sample.
     private long _rate = RateTuner.Unlimited;
-    private double _due; // When the next write may begin, in seconds on Clock.
+    private double _nextWriteAt; // When the next write may begin, in seconds on Clock.
     private long _waitedTicks;
     private bool _isStopping;
 
@@ -51,7 +51,7 @@ internal sealed class JobRateLimiter : IDisposable
         : RateTuner.Unlimited;
 
     // The total time that writers have waited here.
-    public TimeSpan Waited => new(Volatile.Read(ref _waitedTicks));
+    public TimeSpan TotalWaitTime => new(Volatile.Read(ref _waitedTicks));
 
     private long Milliseconds => (long)Clock.GetElapsedTime(0).TotalMilliseconds;
 
@@ -64,14 +64,14 @@ internal sealed class JobRateLimiter : IDisposable
     }
 
     // Blocks until the caller may write this many bytes.
-    public void Take(int bytes)
+    public void Acquire(int bytes)
     {
         lock (_gate)
         {
             _bytes += bytes;
             double now = Now();
-            double begin = Math.Max(now, _due);
-            _due = CurrentRate() == RateTuner.Unlimited ? now : begin + ((double)bytes / _rate);
+            double begin = Math.Max(now, _nextWriteAt);
+            _nextWriteAt = CurrentRate() == RateTuner.Unlimited ? now : begin + ((double)bytes / _rate);
             while (!_isStopping && CurrentRate() != RateTuner.Unlimited && (now = Now()) < begin)
             {
                 long before = Clock.GetTimestamp();
@@ -103,7 +103,7 @@ internal sealed class JobRateLimiter : IDisposable
         (_lastSyncs[0], _lastSyncs[1]) = (syncs.Count, syncs.Total.Ticks);
         TimeSpan mean = count > 0 ? new TimeSpan(ticks / count) : TimeSpan.Zero;
         (_rate, _bytes) = (_tuner.Next(new(_pressure(), count, mean, _bytes, period)), 0);
-        if (_rate == RateTuner.Unlimited) { _due = 0; }
+        if (_rate == RateTuner.Unlimited) { _nextWriteAt = 0; }
         return _rate;
     }
 

@@ -9,15 +9,15 @@ internal sealed class JobThreads
 {
     private readonly object _gate = new();
     private readonly JobQueue _queue;
-    private readonly Action<NodeJob, Exception?> _done;
+    private readonly Action<NodeJob, Exception?> _onJobDone;
     private readonly Thread[] _threads;
     private readonly JobRateLimiter? _limiter;
     private bool _isStopping;
 
-    public JobThreads(int count, Action<NodeJob, Exception?> done, JobRateLimiter? limiter = null)
+    public JobThreads(int count, Action<NodeJob, Exception?> onJobDone, JobRateLimiter? limiter = null)
     {
         _limiter = limiter;
-        _done = done;
+        _onJobDone = onJobDone;
         _queue = new(count);
         _threads = new Thread[count + 1];
         for (int i = 0; i < _threads.Length; i++)
@@ -45,14 +45,14 @@ internal sealed class JobThreads
     // Drops the waiting jobs and waits for the running ones. Returns false if one still runs after the timeout.
     public bool Stop(TimeSpan timeout)
     {
-        long until = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
+        long deadline = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
         lock (_gate)
         {
             _isStopping = true;
             Monitor.PulseAll(_gate);
         }
 
-        return Array.TrueForAll(_threads, thread => thread.Join((int)Math.Max(1, until - Environment.TickCount64)));
+        return Array.TrueForAll(_threads, thread => thread.Join((int)Math.Max(1, deadline - Environment.TickCount64)));
     }
 
     private void Run()
@@ -62,7 +62,7 @@ internal sealed class JobThreads
             Exception? failure = null;
             try
             {
-                if (job.IsMerge && _limiter is not null) { _limiter.Run(job.Run); }
+                if (job.IsCompaction && _limiter is not null) { _limiter.Run(job.Run); }
                 else { job.Run(); }
             }
             catch (Exception e) { failure = e; } // NodeCore decides how to handle it.
@@ -72,7 +72,7 @@ internal sealed class JobThreads
                 if (_queue.Waiting > 0) { Monitor.Pulse(_gate); }
             }
 
-            _done(job, failure);
+            _onJobDone(job, failure);
         }
     }
 

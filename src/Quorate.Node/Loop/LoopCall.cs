@@ -4,20 +4,20 @@ namespace Quorate.Node.Loop;
 internal interface ILoopCall
 {
     /// <summary>True if all other loops must pause while it runs, so that it may access any replica.</summary>
-    bool NeedsControl { get; }
+    bool PausesOtherLoops { get; }
 
     void Run();
 
     /// <summary>Cancels the call, because the loop has ended before completing it.</summary>
-    void Abandon();
+    void Cancel();
 }
 
 /// <summary>A call with a result. If the function throws, the loop fails, as with any other exception.</summary>
-internal sealed class LoopCall<T>(Func<T> function, bool needsControl) : ILoopCall
+internal sealed class LoopCall<T>(Func<T> function, bool pausesOtherLoops) : ILoopCall
 {
     private readonly TaskCompletionSource<T> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public bool NeedsControl => needsControl;
+    public bool PausesOtherLoops => pausesOtherLoops;
 
     public Task<T> Task => _result.Task;
 
@@ -26,10 +26,10 @@ internal sealed class LoopCall<T>(Func<T> function, bool needsControl) : ILoopCa
         try { _result.SetResult(function()); }
         catch
         {
-            Abandon();
+            Cancel();
             throw;
         }
     }
 
-    public void Abandon() => _result.TrySetCanceled();
+    public void Cancel() => _result.TrySetCanceled();
 }

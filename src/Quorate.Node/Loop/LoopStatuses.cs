@@ -7,14 +7,14 @@ namespace Quorate.Node.Loop;
 /// <summary>
 /// Copies the statuses of an event loop's shards into the table that other threads read, at a limited rate.
 /// </summary>
-internal sealed class LoopStatuses(ConcurrentDictionary<ShardId, ShardStatus> published, TurnTimes times)
+internal sealed class StatusPublisher(ConcurrentDictionary<ShardId, ShardStatus> published, TurnTimes times)
 {
     private const int StatusesPerTick = 8; // If more statuses change, they are published less often.
 
     private readonly List<(ShardId Shard, ShardStatus? Status)> _changes = [];
     private readonly Dictionary<ShardId, int> _pressures = []; // Only shards whose flushes or compactions are behind.
     private volatile int _maxPressure;
-    private int _waitTicks;
+    private int _ticksUntilPublish;
 
     /// <summary>True if a change, such as a new leader, must be published without waiting for a tick.</summary>
     public bool IsUrgent { get; set; }
@@ -24,14 +24,14 @@ internal sealed class LoopStatuses(ConcurrentDictionary<ShardId, ShardStatus> pu
 
     public void EndTurn(ShardLoop loop, int ticks)
     {
-        _waitTicks = Math.Max(0, _waitTicks - ticks);
-        if (IsUrgent || (ticks > 0 && _waitTicks == 0)) { Publish(loop); }
+        _ticksUntilPublish = Math.Max(0, _ticksUntilPublish - ticks);
+        if (IsUrgent || (ticks > 0 && _ticksUntilPublish == 0)) { Publish(loop); }
     }
 
     public void Publish(ShardLoop loop)
     {
         IsUrgent = false;
-        loop.TakeStatuses(_changes);
+        loop.DrainChangedStatuses(_changes);
         foreach ((ShardId shard, ShardStatus? status) in _changes)
         {
             if (status is null)
@@ -45,7 +45,7 @@ internal sealed class LoopStatuses(ConcurrentDictionary<ShardId, ShardStatus> pu
             else { _pressures.Remove(shard); }
         }
 
-        _waitTicks = Math.Min(_changes.Count / StatusesPerTick, TickClock.MaxAtOnce);
+        _ticksUntilPublish = Math.Min(_changes.Count / StatusesPerTick, TickClock.MaxCatchUpTicks);
         _changes.Clear();
         _maxPressure = _pressures.Count == 0 ? 0 : _pressures.Values.Max();
     }

@@ -23,29 +23,30 @@ internal sealed class NodeLoop : INodeHost
     private const int TicksAfterJob = 10; // A finished background job often starts another at a later tick.
 
     private readonly NodeLoops _loops;
-    private readonly LargeCommandTurn _largeTurn;
+    private readonly LargeCommandLock _largeLock;
     private readonly TickClock _clock;
-    private readonly LoopStatuses _statuses;
-    private readonly HashSet<ILoopCall> _awaitingControl = [];
+    private readonly StatusPublisher _statuses;
+    private readonly HashSet<ILoopCall> _callsAwaitingPause = [];
     private readonly Thread _thread;
     private readonly int _slowdown;
     private ShardLoop _loop = null!; // It is set before the thread starts.
-    private long _stopUntil = long.MaxValue;
+    private long _stopDeadline = long.MaxValue;
     private volatile bool _isReadyToStop;
     private long _turns;
     private long _stallsAt = long.MaxValue; // When the loop counts as stalled, in Environment.TickCount64.
     private long _cpuTicks;
-    private TimeSpan _owedSleep;
-    private int _jobTicks; // Counts down from TicksAfterJob. Until it is 0, even an idle loop runs each tick on time.
+    private TimeSpan _pendingSleep;
+    // Counts down from TicksAfterJob. Until it is 0, even an idle loop runs each tick on time.
+    private int _promptTicksLeft;
 
-    public NodeLoop(NodeLoops loops, int index, NodeRuntimeOptions options, LargeCommandTurn largeTurn)
+    public NodeLoop(NodeLoops loops, int index, NodeRuntimeOptions options, LargeCommandLock largeLock)
     {
-        (_loops, Index, _largeTurn, _slowdown) = (loops, index, largeTurn, options.LoopSlowdown);
+        (_loops, Index, _largeLock, _slowdown) = (loops, index, largeLock, options.LoopSlowdown);
         Inbox = new(options.MaxInboxRequests, options.MaxInboxBytes)
         {
             KeyspaceOf = shard => loops.Core.Keyspaces.Find(shard)?.Shard ?? shard,
-            Paused = () => loops.System.Post(static () => { }),
-            AcceptsHelp = _slowdown == 0,
+            OnPaused = () => loops.System.Post(static () => { }),
+            AllowsInlineTurns = _slowdown == 0,
         };
         _clock = new(options.Node.TickMilliseconds);
         _statuses = new(loops.Statuses, Context.Times);
@@ -71,19 +72,19 @@ internal sealed class NodeLoop : INodeHost
 
     long INodeHost.Microseconds => Stopwatch.GetElapsedTime(0).Ticks / TimeSpan.TicksPerMicrosecond;
 
-    long INodeHost.Milliseconds => Libc.MillisecondsSinceStart();
+    long INodeHost.Milliseconds => Libc.MillisecondsSinceBoot();
 
     long INodeHost.SkippedMilliseconds => _loops.SkippedMilliseconds;
 
     bool INodeHost.IsSkipping => _loops.IsSkipping;
 
-    private bool MayPostpone => _jobTicks == 0 && _loop.IsDormant;
+    private bool MayPostponeTicks => _promptTicksLeft == 0 && _loop.IsDormant;
 
     public void Prepare(ShardLoop loop)
     {
         _loop = loop;
         _statuses.Publish(loop);
-        Inbox.Begin();
+        Inbox.MarkRunning();
     }
 
     public void Start() => _thread.Start();
@@ -91,52 +92,52 @@ internal sealed class NodeLoop : INodeHost
     public bool Join(int milliseconds) => _thread.Join(milliseconds);
 
     /// <summary>
-    /// Begins a graceful stop. All loops end once they are ready, or when TickCount64 reaches <paramref name="until"/>.
+    /// Begins a graceful stop. All loops end once they are ready, or when TickCount64 reaches <paramref name="deadline"/>.
     /// Only the system loop calls it.
     /// </summary>
-    public void StopBy(long until)
+    public void BeginStop(long deadline)
     {
         _loops.Core.BeginStop();
-        _stopUntil = until;
+        _stopDeadline = deadline;
     }
 
     public void Post(Action action) => Inbox.Post(new(InboxKind.Action, action));
 
     /// <summary>
-    /// Calls a function in a turn of this loop, with all data loops paused if <paramref name="needsControl"/> is true.
+    /// Calls a function in a turn of this loop, with all data loops paused if <paramref name="pausesOtherLoops"/> is true.
     /// </summary>
     /// <exception cref="OperationCanceledException">The loop ended before it completed the call.</exception>
-    public Task<T> CallAsync<T>(Func<T> function, bool needsControl = false)
+    public Task<T> CallAsync<T>(Func<T> function, bool pausesOtherLoops = false)
     {
-        var call = new LoopCall<T>(function, needsControl);
-        if (!Inbox.Post(new(InboxKind.Call, call))) { call.Abandon(); }
+        var call = new LoopCall<T>(function, pausesOtherLoops);
+        if (!Inbox.Post(new(InboxKind.Call, call))) { call.Cancel(); }
         return call.Task;
     }
 
     /// <summary>
     /// Runs the turn that the inbox has granted to this thread. A protocol server's thread postpones it until it has
-    /// submitted its other requests (<see cref="DoorThread.DoOwed"/>).
+    /// submitted its other requests (<see cref="DoorThread.RunClaimedWork"/>).
     /// </summary>
-    public void HelpSoon()
+    public void RunInlineOrDefer()
     {
-        if (!DoorThread.TryOwe(this)) { Help(); }
+        if (!DoorThread.TryClaim(this)) { RunInline(); }
     }
 
     /// <summary>
     /// Runs a few turns in place of the loop's sleeping thread, which saves a single client two wake-ups. Long work is
     /// left to the loop's thread, because the caller has other clients to serve.
     /// </summary>
-    public void Help()
+    public void RunInline()
     {
         bool hasMore = true;
-        InlineReplies.BeginHelp();
-        DoorThread.RunsLoop = true;
+        InlineReplies.BeginInline();
+        DoorThread.IsRunningLoop = true;
         try
         {
-            int maxTurns = DoorThread.IsLent ? MaxDoorThreadTurns : 3;
+            int maxTurns = DoorThread.AllowsInlineWork ? MaxDoorThreadTurns : 3;
             for (int turn = 0; turn < maxTurns && (hasMore || Inbox.HasFewItems) && !Context.HasFailed; turn++)
             {
-                hasMore = RunTurn(Inbox.TakeToHelp());
+                hasMore = RunTurn(Inbox.TakeInline());
                 if (!_loop.IsBusy) { continue; }
                 DoorThread.WakeDeferred();
                 break;
@@ -148,15 +149,15 @@ internal sealed class NodeLoop : INodeHost
         }
         finally
         {
-            bool sleepsTooLong = _clock.IsPostponed && !MayPostpone;
-            DoorThread.RunsLoop = false;
-            Inbox.EndHelp(hasMore || sleepsTooLong || _stopUntil != long.MaxValue || Context.HasFailed);
-            InlineReplies.EndHelp();
+            bool sleepsTooLong = _clock.IsPostponed && !MayPostponeTicks;
+            DoorThread.IsRunningLoop = false;
+            Inbox.EndInline(hasMore || sleepsTooLong || _stopDeadline != long.MaxValue || Context.HasFailed);
+            InlineReplies.EndInline();
         }
     }
 
     /// <summary>Leaves a granted turn to the loop's own thread.</summary>
-    public void CancelHelp() => Inbox.EndHelp(hasMore: true);
+    public void CancelInline() => Inbox.EndInline(hasMore: true);
 
     void INodeHost.Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent)
     {
@@ -169,13 +170,13 @@ internal sealed class NodeLoop : INodeHost
 
     IFiber INodeHost.NewFiber(Action work) => new ThreadFiber(() =>
     {
-        DoorThread.RunsLoop = true;
+        DoorThread.IsRunningLoop = true;
         work();
     });
 
-    bool INodeHost.ClaimLargeMemory() => _largeTurn.Claim().IsCompleted;
+    bool INodeHost.ClaimLargeMemory() => _largeLock.AcquireAsync().IsCompleted;
 
-    void INodeHost.ReturnLargeMemory() => _largeTurn.Return();
+    void INodeHost.ReturnLargeMemory() => _largeLock.Release();
 
     void INodeHost.Report(NodeEvent change)
     {
@@ -205,13 +206,13 @@ internal sealed class NodeLoop : INodeHost
 
     private void Run()
     {
-        DoorThread.RunsLoop = true;
+        DoorThread.IsRunningLoop = true;
         try
         {
             bool hasMore = true; // Opening the replicas may have left work to do.
             while (!Context.HasFailed && !Inbox.IsClosed && !HasStopped())
             {
-                int postponable = MayPostpone ? _loop.TicksBeforeHeartbeat : 0;
+                int postponable = MayPostponeTicks ? _loop.TicksBeforeHeartbeat : 0;
                 ReadOnlySpan<InboxItem> items = Inbox.Take(hasMore ? 0 : _clock.MillisecondsLeft(postponable));
                 hasMore = _slowdown == 0 ? RunTurn(items) : RunSlowTurn(items);
             }
@@ -221,27 +222,27 @@ internal sealed class NodeLoop : INodeHost
             _loops.Failed(e); // After a bug or damage, the state in memory cannot be trusted.
         }
 
-        EndWaiting();
+        FailWaiters();
     }
 
-    private bool HasStopped() => _stopUntil != long.MaxValue
-        && (_loops.All.All(static loop => loop._isReadyToStop) || Environment.TickCount64 >= _stopUntil);
+    private bool HasStopped() => _stopDeadline != long.MaxValue
+        && (_loops.All.All(static loop => loop._isReadyToStop) || Environment.TickCount64 >= _stopDeadline);
 
     // Returns true if there is more to do. The inbox lets one thread in at a time.
     private bool RunTurn(ReadOnlySpan<InboxItem> items)
     {
-        HeapReserve.Keep();
+        HeapReserve.CollectIfNeeded();
         Context.Times.BeginTurn();
         Volatile.Write(ref _stallsAt, Environment.TickCount64 + (StallSeconds * 1000));
-        TimeSpan? began = _turns % TurnsPerSample == 0 ? Libc.ThreadTime() : null;
+        TimeSpan? cpuStart = _turns % TurnsPerSample == 0 ? Libc.ThreadCpuTime() : null;
         _loop.BeginTurn();
 
         // The ticks come first, so that a request that has waited through a pause sees the right time.
         int ticks = _clock.TakeDue();
-        _jobTicks = Math.Max(0, _jobTicks - ticks);
+        _promptTicksLeft = Math.Max(0, _promptTicksLeft - ticks);
         for (int i = 0; i < ticks; i++)
         {
-            _loop.Tick(_loops.WallClock.GetUtcNow().ToUnixTimeMilliseconds(), Libc.MillisecondsSinceStart());
+            _loop.Tick(_loops.WallClock.GetUtcNow().ToUnixTimeMilliseconds(), Libc.MillisecondsSinceBoot());
         }
 
         foreach (ref readonly InboxItem item in items) { Handle(item); }
@@ -252,20 +253,20 @@ internal sealed class NodeLoop : INodeHost
         _turns++;
         _statuses.EndTurn(_loop, ticks);
         _isReadyToStop = _loop.IsReadyToStop;
-        if (began is { } since) { _cpuTicks += (Libc.ThreadTime() - since).Ticks * TurnsPerSample; }
+        if (cpuStart is { } since) { _cpuTicks += (Libc.ThreadCpuTime() - since).Ticks * TurnsPerSample; }
         return hasMore;
     }
 
     // See NodeRuntimeOptions.LoopSlowdown.
     private bool RunSlowTurn(ReadOnlySpan<InboxItem> items)
     {
-        TimeSpan began = Libc.ThreadTime();
+        TimeSpan cpuStart = Libc.ThreadCpuTime();
         bool hasMore = RunTurn(items);
-        _owedSleep += (Libc.ThreadTime() - began) * _slowdown;
-        if (_owedSleep < TimeSpan.FromMilliseconds(1)) { return hasMore; }
-        long asleep = Stopwatch.GetTimestamp();
-        Thread.Sleep(_owedSleep);
-        _owedSleep -= Stopwatch.GetElapsedTime(asleep);
+        _pendingSleep += (Libc.ThreadCpuTime() - cpuStart) * _slowdown;
+        if (_pendingSleep < TimeSpan.FromMilliseconds(1)) { return hasMore; }
+        long sleepStart = Stopwatch.GetTimestamp();
+        Thread.Sleep(_pendingSleep);
+        _pendingSleep -= Stopwatch.GetElapsedTime(sleepStart);
         return hasMore;
     }
 
@@ -276,19 +277,19 @@ internal sealed class NodeLoop : INodeHost
             case InboxKind.Proposal:
                 var proposal = (PendingProposal)item.Subject!;
                 Context.Pending.Add(proposal);
-                proposal.Taken = Context.Times.Turn;
+                proposal.DequeuedAt = Context.Times.TurnStart;
                 _loop.Propose(proposal);
                 break;
             case InboxKind.Read:
                 var read = (PendingRead)item.Subject!;
                 Context.Pending.Add(read);
-                read.Taken = Context.Times.Turn;
+                read.DequeuedAt = Context.Times.TurnStart;
                 _loop.Read(read);
                 break;
             case InboxKind.Frame: Receive((PeerLink)item.Subject!, (PeerConnection)item.Detail!, item); break;
             case InboxKind.Persisted: _loop.Persisted((LogBatch)item.Subject!); break;
             case InboxKind.JobDone:
-                _jobTicks = TicksAfterJob;
+                _promptTicksLeft = TicksAfterJob;
                 _loop.JobDone((NodeJob)item.Subject!, (Exception?)item.Detail);
                 break;
             case InboxKind.Action: ((Action)item.Subject!)(); break;
@@ -299,9 +300,9 @@ internal sealed class NodeLoop : INodeHost
 
     private void Receive(PeerLink link, PeerConnection connection, in InboxItem item)
     {
-        if (!connection.IsPoisoned && !_loop.Receive(link.Peer, item.Frame))
+        if (!connection.HasMalformedFrame && !_loop.Receive(link.Peer, item.Frame))
         {
-            connection.IsPoisoned = true;
+            connection.HasMalformedFrame = true;
             link.Detach(connection, "sent a malformed frame");
         }
 
@@ -310,22 +311,22 @@ internal sealed class NodeLoop : INodeHost
 
     private void Call(ILoopCall call)
     {
-        if (!call.NeedsControl)
+        if (!call.PausesOtherLoops)
         {
             call.Run();
             return;
         }
 
-        _awaitingControl.Add(call);
-        _loops.Core.Control(() =>
+        _callsAwaitingPause.Add(call);
+        _loops.Core.RunInControlTurn(() =>
         {
-            _awaitingControl.Remove(call);
+            _callsAwaitingPause.Remove(call);
             call.Run();
         });
     }
 
     // The loop has ended, and no caller may be left waiting for it.
-    private void EndWaiting()
+    private void FailWaiters()
     {
         Inbox.Close();
         foreach (ref readonly InboxItem item in Inbox.Take(0))
@@ -335,12 +336,12 @@ internal sealed class NodeLoop : INodeHost
             {
                 case PendingProposal proposal: proposal.Refuse(RequestOutcome.Stopping); break;
                 case PendingRead read: read.Refuse(RequestOutcome.Stopping); break;
-                case ILoopCall call: call.Abandon(); break;
+                case ILoopCall call: call.Cancel(); break;
                 default: break;
             }
         }
 
-        foreach (ILoopCall call in _awaitingControl) { call.Abandon(); }
+        foreach (ILoopCall call in _callsAwaitingPause) { call.Cancel(); }
 
         // The requests that NodeCore has seen may have taken effect, or may still. After a graceful stop, closing the
         // replicas completes them.

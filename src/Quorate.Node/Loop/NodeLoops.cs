@@ -19,14 +19,14 @@ internal sealed class NodeLoops : IPeerReceiver
     private readonly Action<Exception> _failed;
     private readonly MemberClock _time;
     private readonly long _skippedAtStart;
-    private readonly TaskCompletionSource _disowned = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _givenUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _directoryMismatch = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _declaredLost = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public NodeLoops(NodeRuntimeOptions options, INodeLog log, NodeSurroundings machine, Action<Exception> failed)
+    public NodeLoops(NodeRuntimeOptions options, INodeLog log, NodeEnvironment environment, Action<Exception> failed)
     {
-        (_log, _failed, WallClock) = (log, failed, machine.Clock);
-        (_time, _skippedAtStart) = (machine.Time, machine.Time.SkippedMilliseconds);
-        SemaphoreSlim largeCommands = LargeCommandTurn.NewGateForLoops();
+        (_log, _failed, WallClock) = (log, failed, environment.Clock);
+        (_time, _skippedAtStart) = (environment.Time, environment.Time.SkippedMilliseconds);
+        SemaphoreSlim largeCommands = LargeCommandLock.NewGateForLoops();
         All =
             [.. Enumerable.Range(0, options.Node.Loops).Select(i => new NodeLoop(this, i, options, new(largeCommands)))];
     }
@@ -54,10 +54,10 @@ internal sealed class NodeLoops : IPeerReceiver
     public ConcurrentDictionary<ShardId, ShardStatus> Statuses { get; } = new();
 
     // Completes if a peer ignores this node, because it knew the node with another data directory.
-    public Task Disowned => _disowned.Task;
+    public Task DirectoryMismatch => _directoryMismatch.Task;
 
     // Completes if a forced recovery from quorum loss has declared this member lost.
-    public Task GivenUp => _givenUp.Task;
+    public Task DeclaredLost => _declaredLost.Task;
 
     public bool HasFailed => System.Context.HasFailed;
 
@@ -86,8 +86,8 @@ internal sealed class NodeLoops : IPeerReceiver
     /// <summary>Waits until all threads have ended. Returns false if one still runs when the time is up.</summary>
     public bool Join(TimeSpan timeout)
     {
-        long until = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
-        return All.All(loop => loop.Join((int)Math.Max(1, until - Environment.TickCount64)));
+        long deadline = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
+        return All.All(loop => loop.Join((int)Math.Max(1, deadline - Environment.TickCount64)));
     }
 
     /// <summary>Stops all loops from acknowledging, sending or accepting anything.</summary>
@@ -105,8 +105,8 @@ internal sealed class NodeLoops : IPeerReceiver
         _log.Write(
             change.IsAlarming ? LogSeverity.Error : LogSeverity.Info, change.Name,
             new LogField("shard", (long)change.Shard.Value), new LogField("detail", change.Detail));
-        if (change.Name == NodeEvent.Disowned) { _disowned.TrySetResult(); }
-        if (change.Name == NodeEvent.GivenUp) { _givenUp.TrySetResult(); }
+        if (change.Name == NodeEvent.DirectoryMismatch) { _directoryMismatch.TrySetResult(); }
+        if (change.Name == NodeEvent.DeclaredLost) { _declaredLost.TrySetResult(); }
     }
 
     public void JobDone(NodeJob job, Exception? failure) =>
@@ -117,20 +117,21 @@ internal sealed class NodeLoops : IPeerReceiver
     /// </summary>
     public void Persisted(List<LogBatch> batches)
     {
-        uint loops = 0;
-        foreach (LogBatch batch in batches) { loops |= 1u << batch.Loop; }
+        uint loopMask = 0;
+        foreach (LogBatch batch in batches) { loopMask |= 1u << batch.Loop; }
 
         // A member without peers applies a batch as soon as it is durable. With peers, the loop often only sends an
         // acknowledgement, so the sync thread has time to run it if no other batch waits.
-        bool hasTime = loops == 1 && !Network.Links.IsEmpty && Sync.Waiting.Batches == 0;
-        while (loops != 0)
+        bool isSyncIdle = loopMask == 1 && !Network.Links.IsEmpty && Sync.Waiting.Batches == 0;
+        while (loopMask != 0)
         {
-            NodeLoop loop = TakeLast(ref loops);
+            NodeLoop loop = PopHighest(ref loopMask);
 
             // The sync thread never runs a data loop, because a slow command would delay every other loop's fsync.
-            bool isDeferred = DoorThread.TryDefer(loop);
-            bool helps = loop.Inbox.PostPersisted(batches, loop.Index, mayHelp: loop == System, isDeferred, hasTime);
-            if (helps) { loop.HelpSoon(); }
+            bool isDeferred = DoorThread.TryDeferWake(loop);
+            bool runsInline =
+                loop.Inbox.PostPersisted(batches, loop.Index, mayInline: loop == System, isDeferred, isSyncIdle);
+            if (runsInline) { loop.RunInlineOrDefer(); }
         }
     }
 
@@ -146,9 +147,12 @@ internal sealed class NodeLoops : IPeerReceiver
         {
             int share = left / BitOperations.PopCount(loops);
             left -= share;
-            NodeLoop loop = TakeLast(ref loops);
+            NodeLoop loop = PopHighest(ref loops);
             var item = new InboxItem(InboxKind.Frame, link, connection, frame, share);
-            if (loop.Inbox.PostFrame(item, mayHelp: loop == System && !connection.Reader.HasMore)) { loop.Help(); }
+            if (loop.Inbox.PostFrame(item, mayInline: loop == System && !connection.Reader.HasMore))
+            {
+                loop.RunInline();
+            }
         }
     }
 
@@ -157,10 +161,10 @@ internal sealed class NodeLoops : IPeerReceiver
         foreach (NodeLoop loop in All) { loop.Post(() => Core.Loops[loop.Index].Disconnected(peer)); }
     }
 
-    private NodeLoop TakeLast(ref uint loops)
+    private NodeLoop PopHighest(ref uint loopMask)
     {
-        int index = BitOperations.Log2(loops);
-        loops &= ~(1u << index);
+        int index = BitOperations.Log2(loopMask);
+        loopMask &= ~(1u << index);
         return All[index];
     }
 }

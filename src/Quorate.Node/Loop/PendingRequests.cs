@@ -64,8 +64,8 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     private CancellationTokenRegistration _cancellation;
     private ProposalBuffers? _buffers;
     private ProposeResult _result;
-    private long _submitted;
-    private int _isEnded; // Only the thread that changes it from 0 to 1 sets the result. It is 0 in the pool.
+    private long _submittedAt;
+    private int _isCompleted; // Only the thread that changes it from 0 to 1 sets the result. It is 0 in the pool.
     private bool _isCancellable;
     private bool _repliesInline;
     private bool _isReusable; // The request has ended, and only its caller still refers to it.
@@ -80,14 +80,14 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     public ValueTask<ProposeResult> Task => new(this, _source.Version);
 
     // The timestamp of the iteration in which the loop took the request; 0 until then.
-    public long Taken { get; set; }
+    public long DequeuedAt { get; set; }
 
     public void Begin(ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, CancellationToken token)
     {
-        Invariant.Holds(_isEnded == 0, $"a proposal for {Shard} was completed after its object was released");
+        Invariant.Holds(_isCompleted == 0, $"a proposal for {Shard} was completed after its object was released");
         (Shard, Command, _buffers, _isCancellable, _repliesInline) = (shard, command, buffers, token.CanBeCanceled, DoorThread.Caller is not null);
         Order = buffers?.Order;
-        (_submitted, Taken) = (Stopwatch.GetTimestamp(), 0);
+        (_submittedAt, DequeuedAt) = (Stopwatch.GetTimestamp(), 0);
         if (_isCancellable) { _cancellation = token.UnsafeRegister(static self => ((PendingProposal)self!).Cancel(), this); }
     }
 
@@ -96,30 +96,30 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         _context.Pending.Remove(this);
         // A failed node acknowledges nothing, not even a command that completed at the moment of the failure.
         if (_context.HasFailed && outcome == RequestOutcome.Done) { outcome = RequestOutcome.Unknown; }
-        if (Interlocked.Exchange(ref _isEnded, 1) != 0) { return; }
+        if (Interlocked.Exchange(ref _isCompleted, 1) != 0) { return; }
         bool isUnregistered = !_isCancellable || _cancellation.Unregister();
-        bool isReleased = !IsHeld && !_context.HasFailed;
+        bool isReleased = !IsStillReferenced && !_context.HasFailed;
         if (!isReleased) { _buffers?.DetachCommand(); }
         _isReusable = isReleased && isUnregistered;
-        End(new ProposeResult(outcome, outcome == RequestOutcome.Done ? CopyReply(reply) : default)
+        DispatchResult(new ProposeResult(outcome, outcome == RequestOutcome.Done ? CopyReply(reply) : default)
         {
-            Times = _context.Times.Of(Shard, Entry, outcome, _submitted, Taken),
+            Times = _context.Times.TimesOf(Shard, Entry, outcome, _submittedAt, DequeuedAt),
         });
     }
 
     // After a cancellation, the buffers belong to the caller again.
     public override bool AdmitsReply(int bytes) =>
-        Volatile.Read(ref _isEnded) == 0 && _buffers?.AdmitsReply?.Invoke(bytes) != false;
+        Volatile.Read(ref _isCompleted) == 0 && _buffers?.AdmitsReply?.Invoke(bytes) != false;
 
     public override bool TryHandOff(in CommandIdentity identity, bool wasSent)
     {
-        if (_context.Elsewhere is not { } elsewhere || Volatile.Read(ref _isEnded) != 0) { return false; }
+        if (_context.ProposalForwarder is not { } forwarder || Volatile.Read(ref _isCompleted) != 0) { return false; }
         var order = (ProposalOrder?)Order;
         if (order is { IsBroken: true }) { return false; }
         _context.Pending.Remove(this);
         var command = new OrphanedProposal(Shard, identity, wasSent, Command);
-        Task<bool> routed = ForwardAsync(elsewhere, command, order?.LastForwarded);
-        order?.LastForwarded = routed;
+        Task<bool> forwarded = ForwardAsync(forwarder, command, order?.LastForwarded);
+        order?.LastForwarded = forwarded;
         return true;
     }
 
@@ -128,47 +128,48 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     // Completes a request that NodeCore has never seen.
     public void Refuse(RequestOutcome outcome)
     {
-        Order?.Break();
+        Order?.MarkBroken();
         _cancellation.Unregister();
-        if (Interlocked.Exchange(ref _isEnded, 1) == 0) { End(new ProposeResult(outcome, default)); }
+        if (Interlocked.Exchange(ref _isCompleted, 1) == 0) { DispatchResult(new ProposeResult(outcome, default)); }
     }
 
     // Forwards the command to another member, and returns whether it was applied. Ordered commands go one at a time,
     // each after its predecessor was applied. This object is not reused, because the removed replica may still refer
     // to it.
     private async Task<bool> ForwardAsync(
-        Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>> elsewhere, OrphanedProposal command,
+        Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>> forwarder, OrphanedProposal command,
         Task<bool>? predecessor)
     {
         await System.Threading.Tasks.Task.Yield(); // The forwarding must not run on the event loop.
         ProposeResult result = predecessor is null || await predecessor.ConfigureAwait(false)
-            ? await elsewhere(command, _cancellation.Token).ConfigureAwait(false)
+            ? await forwarder(command, _cancellation.Token).ConfigureAwait(false)
             : new(command.WasSent ? RequestOutcome.Unknown : RequestOutcome.NoShard, default);
         bool isApplied = result.Outcome == RequestOutcome.Done;
-        if (Interlocked.Exchange(ref _isEnded, 1) != 0) { return isApplied; }
+        if (Interlocked.Exchange(ref _isCompleted, 1) != 0) { return isApplied; }
         _cancellation.Unregister();
         _buffers?.DetachCommand();
-        End(result with { Reply = result.Outcome == RequestOutcome.Done ? CopyReply(result.Reply.Span) : default });
+        DispatchResult(
+            result with { Reply = result.Outcome == RequestOutcome.Done ? CopyReply(result.Reply.Span) : default });
         return isApplied;
     }
 
     private void Cancel()
     {
-        if (Interlocked.Exchange(ref _isEnded, 1) != 0) { return; }
+        if (Interlocked.Exchange(ref _isCompleted, 1) != 0) { return; }
         _buffers?.DetachCommand();
-        End(new(RequestOutcome.Unknown, default));
+        DispatchResult(new(RequestOutcome.Unknown, default));
     }
 
     private ReadOnlyMemory<byte> CopyReply(ReadOnlySpan<byte> reply)
     {
         if (_buffers is null) { return ByteArrays.Copy(reply); }
-        _buffers.Reply.Clear(maxKept: 64 * 1024);
+        _buffers.Reply.Clear(maxRetainedBytes: 64 * 1024);
         _buffers.Reply.Raw(reply);
         return _buffers.Reply.WrittenMemory;
     }
 
     // The request is its own work item, so the thread pool need not allocate one.
-    private void End(in ProposeResult result)
+    private void DispatchResult(in ProposeResult result)
     {
         _result = result;
         if (_repliesInline && (InlineReplies.TryKeep(this, mayRead: false) || InlineReplies.TryGroup(this))) { return; }
@@ -181,7 +182,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     {
         ProposeResult result = _source.GetResult(token); // Throws if the result was already taken.
         if (!_isReusable) { return result; }
-        (Command, _buffers, _cancellation, _result, _isReusable, _isEnded) =
+        (Command, _buffers, _cancellation, _result, _isReusable, _isCompleted) =
             (default, null, default, default, false, 0);
         Order = null;
         _source.Reset();
@@ -205,8 +206,8 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
     private CancellationTokenRegistration _cancellation;
     private ReadResult _result;
     private IInlineCaller? _caller; // Null unless the caller only writes a reply.
-    private long _submitted;
-    private int _isEnded;
+    private long _submittedAt;
+    private int _isCompleted;
     private bool _isCancellable;
     private bool _isReusable;
 
@@ -219,13 +220,13 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
 
     public ValueTask<ReadResult> Task => new(this, _source.Version);
 
-    public long Taken { get; set; }
+    public long DequeuedAt { get; set; }
 
     public void Begin(ShardId shard, in ReadLevel level, CancellationToken token)
     {
-        Invariant.Holds(_isEnded == 0, $"a read of {Shard} was completed after its object was released");
+        Invariant.Holds(_isCompleted == 0, $"a read of {Shard} was completed after its object was released");
         (Shard, Level, _isCancellable, _caller) = (shard, level, token.CanBeCanceled, DoorThread.Caller);
-        (_submitted, Taken) = (Stopwatch.GetTimestamp(), 0);
+        (_submittedAt, DequeuedAt) = (Stopwatch.GetTimestamp(), 0);
         if (_isCancellable) { _cancellation = token.UnsafeRegister(static self => ((PendingRead)self!).Cancel(), this); }
     }
 
@@ -233,7 +234,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
     {
         _context.Pending.Remove(this);
         if (_context.HasFailed && outcome == RequestOutcome.Done) { outcome = RequestOutcome.Unknown; }
-        bool isLate = Interlocked.Exchange(ref _isEnded, 1) != 0;
+        bool isLate = Interlocked.Exchange(ref _isCompleted, 1) != 0;
         if (isLate || outcome != RequestOutcome.Done)
         {
             view?.Dispose();
@@ -242,9 +243,9 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
 
         if (isLate) { return; }
         _isReusable = (!_isCancellable || _cancellation.Unregister()) && !_context.HasFailed;
-        End(new ReadResult(outcome, view, Clock)
+        DispatchResult(new ReadResult(outcome, view, Clock)
         {
-            Times = _context.Times.Of(Shard, LogIndex.Zero, outcome, _submitted, Taken),
+            Times = _context.Times.TimesOf(Shard, LogIndex.Zero, outcome, _submittedAt, DequeuedAt),
             Served = Served,
         });
     }
@@ -255,18 +256,18 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
     public void Refuse(RequestOutcome outcome)
     {
         _cancellation.Unregister();
-        if (Interlocked.Exchange(ref _isEnded, 1) == 0) { End(new ReadResult(outcome, null)); }
+        if (Interlocked.Exchange(ref _isCompleted, 1) == 0) { DispatchResult(new ReadResult(outcome, null)); }
     }
 
     private void Cancel()
     {
-        if (Interlocked.Exchange(ref _isEnded, 1) == 0) { End(new(RequestOutcome.Unknown, null)); }
+        if (Interlocked.Exchange(ref _isCompleted, 1) == 0) { DispatchResult(new(RequestOutcome.Unknown, null)); }
     }
 
-    private void End(in ReadResult result)
+    private void DispatchResult(in ReadResult result)
     {
         _result = result;
-        bool readsDisk = result.View is { ReadsDisk: true };
+        bool readsDisk = result.View is { BenefitsFromPrefetch: true };
         if (_caller is not null && InlineReplies.TryKeep(this, mayRead: true, readsDisk)) { return; }
         if (_caller is not null && readsDisk) { _context.ReadGroups.Add(this); }
         else { ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true); }
@@ -281,7 +282,7 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
     {
         ReadResult result = _source.GetResult(token);
         if (!_isReusable) { return result; }
-        (_cancellation, _result, _caller, _isReusable, _isEnded) = (default, default, null, false, 0);
+        (_cancellation, _result, _caller, _isReusable, _isCompleted) = (default, default, null, false, 0);
         _source.Reset();
         _context.Reads.Return(this);
         return result;
@@ -319,7 +320,7 @@ internal sealed class BoundedPool<T>
 
 // A leadership transfer. NodeCore completes it, at the latest when it is closed. If a loop has failed, the process
 // exits.
-internal sealed class PendingHandOver : HandOverRequest
+internal sealed class PendingLeaderTransfer : LeadershipTransferRequest
 {
     private readonly TaskCompletionSource<bool> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -332,7 +333,7 @@ internal sealed class PendingHandOver : HandOverRequest
 internal sealed class LoopContext
 {
     private volatile bool _hasFailed;
-    private Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? _elsewhere;
+    private Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? _forwarder;
 
     // The requests that NodeCore has not completed yet. Only the event loop uses it.
     public PendingList Pending { get; } = new();
@@ -346,10 +347,10 @@ internal sealed class LoopContext
     public ReadGroups ReadGroups { get; init; } = new(static group => ThreadPool.UnsafeQueueUserWorkItem(group, preferLocal: false));
 
     // Forwards a command to another member when its replica leaves this node. Any thread may set it.
-    public Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? Elsewhere
+    public Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? ProposalForwarder
     {
-        get => Volatile.Read(ref _elsewhere);
-        set => Volatile.Write(ref _elsewhere, value);
+        get => Volatile.Read(ref _forwarder);
+        set => Volatile.Write(ref _forwarder, value);
     }
 
     // Any thread may set it. It never becomes false again.

@@ -5,13 +5,13 @@ namespace Quorate.Node.Loop;
 /// queue (its inbox). The event loop can then batch them into one log entry. If they were posted one by one, it would
 /// start to replicate the first of them alone.
 /// </summary>
-internal static class ProposalBurst
+internal static class ProposalBatcher
 {
     [ThreadStatic]
     private static bool _isOpen;
 
     [ThreadStatic]
-    private static List<PendingProposal>? _held;
+    private static List<PendingProposal>? _buffered;
 
     [ThreadStatic]
     private static Inbox? _inbox; // The destination of the buffered proposals. Null if there are none.
@@ -26,36 +26,36 @@ internal static class ProposalBurst
     public static void End()
     {
         _isOpen = false;
-        Post();
+        Flush();
     }
 
     /// <summary>
     /// Buffers a proposal until the end of the pass. Returns false if the caller must post it instead. Any buffered
     /// proposals have then been posted, so their order is kept.
     /// </summary>
-    public static bool TryHold(NodeLoop loop, PendingProposal proposal)
+    public static bool TryBuffer(NodeLoop loop, PendingProposal proposal)
     {
         if (!_isOpen) { return false; }
 
         // Only proposals for event loop 0 are buffered; the other loops batch through DoorThread.TryDeferWake. A
         // proposal with a ProposalOrder is not buffered either: if the inbox refuses it, its sequence must be marked as
         // broken before the next command is proposed.
-        bool mayHold = loop.Index == 0 && proposal.Order is null;
-        if (!mayHold || _inbox != loop.Inbox) { Post(); }
+        bool mayBuffer = loop.Index == 0 && proposal.Order is null;
+        if (!mayBuffer || _inbox != loop.Inbox) { Flush(); }
 
         // A single request is not buffered, so that its thread can run the idle loop itself.
-        if (!mayHold || (_inbox is null && !DoorThread.HasMore)) { return false; }
+        if (!mayBuffer || (_inbox is null && !DoorThread.HasMoreRequests)) { return false; }
         _inbox = loop.Inbox;
-        (_held ??= []).Add(proposal);
+        (_buffered ??= []).Add(proposal);
         return true;
     }
 
     /// <summary>Posts the proposals that are buffered so far.</summary>
-    public static void Post()
+    public static void Flush()
     {
-        if (_inbox is not { } inbox || _held is not { } held) { return; }
+        if (_inbox is not { } inbox || _buffered is not { } buffered) { return; }
         _inbox = null;
-        inbox.PostProposals(held);
-        held.Clear();
+        inbox.PostProposals(buffered);
+        buffered.Clear();
     }
 }

@@ -34,7 +34,7 @@ internal sealed class RateTuner(TimeSpan target)
 
     // The ceiling's ratio to the average rate. Compactions then run 80% of the time.
     private const double Headroom = 1.25;
-    private const int UsualPressure = 300; // The pressure normally reaches 250 before each compaction of level 0.
+    private const int NormalPressure = 300; // The pressure normally reaches 250 before each compaction of level 0.
 
     // The ceiling grows by its base value for each such step above NormalPressure.
     private const double PressurePerMultiple = 50;
@@ -57,5 +57,5 @@ internal sealed class RateTuner(TimeSpan target)
     // A compaction at full speed can halve the throughput for seconds, although each fsync stays below the target.
     private double Ceiling(int pressure) =>
         Math.Max(MinCeiling, _average * Headroom)
-        * (1 + (Math.Max(0, pressure - UsualPressure) / PressurePerMultiple));
+        * (1 + (Math.Max(0, pressure - NormalPressure) / PressurePerMultiple));
 }

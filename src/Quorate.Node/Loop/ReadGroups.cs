@@ -5,13 +5,13 @@ namespace Quorate.Node.Loop;
  * completed by the time it starts, prefetches all their blocks, and then answers them one after another. With one
  * thread per read, each would wait for the disk separately, and waking a thread costs more than the disk's work.
  */
-internal sealed class ReadGroups(Action<IThreadPoolWorkItem> run)
+internal sealed class ReadGroups(Action<IThreadPoolWorkItem> schedule)
 {
     private const int MaxReads = 8; // Groups of 4 and 16 were equally fast.
 
     private readonly BoundedPool<Group> _spare = new();
     private readonly Lock _gate = new();
-    private Group? _open;
+    private Group? _openGroup;
 
     public void Add(PendingRead read)
     {
@@ -19,13 +19,13 @@ internal sealed class ReadGroups(Action<IThreadPoolWorkItem> run)
         bool isNew;
         lock (_gate)
         {
-            isNew = _open is null;
-            group = _open ??= _spare.Take() ?? new Group(this);
+            isNew = _openGroup is null;
+            group = _openGroup ??= _spare.Take() ?? new Group(this);
             group.Reads.Add(read);
-            if (group.Reads.Count == MaxReads) { _open = null; }
+            if (group.Reads.Count == MaxReads) { _openGroup = null; }
         }
 
-        if (isNew) { run(group); }
+        if (isNew) { schedule(group); }
     }
 
     private sealed class Group(ReadGroups groups) : IThreadPoolWorkItem
@@ -36,7 +36,7 @@ internal sealed class ReadGroups(Action<IThreadPoolWorkItem> run)
         {
             lock (groups._gate)
             {
-                if (groups._open == this) { groups._open = null; }
+                if (groups._openGroup == this) { groups._openGroup = null; }
             }
 
             if (Reads.Count > 1)

@@ -15,11 +15,11 @@ namespace Quorate.Node.Loop;
 internal sealed class SpaceMonitor : IDisposable
 {
     private const long MinBytesPerCheck = 512 * 1024;
-    private const string Refusal = "writes are refused (to default, below half of the reserve), reads continue";
+    private const string RefusalMessage = "writes are refused (to default, below half of the reserve), reads continue";
 
     private readonly long _reserve;
     private readonly Func<DiskSpace> _measure;
-    private readonly Action<bool> _changed;
+    private readonly Action<bool> _onFullChanged;
     private readonly INodeLog _log;
     private readonly LineLimiter _limiter = new(TimeSpan.FromMinutes(1));
     private readonly Lock _gate = new();
@@ -30,20 +30,20 @@ internal sealed class SpaceMonitor : IDisposable
     private long _freeInodes = -1;
     // How many more files volumes may create before the free inodes are measured again.
     private long _filesBeforeCheck;
-    private long _writtenBytes; // Written to the log since the last measurement that the log triggered.
-    private long _admittedBytes; // The same for writes to volumes, the shards that store large S3 objects as files.
+    private long _logBytes; // Written to the log since the last measurement that the log triggered.
+    private long _volumeBytes; // The same for writes to volumes, the shards that store large S3 objects as files.
     private volatile bool _isDisposed;
     private volatile bool _isNearlyFull;
     private volatile bool _isFullForDefault;
     private volatile bool _lacksInodes;
     private SpaceLevel _level;
 
-    public SpaceMonitor(long reserveBytes, Func<DiskSpace> measure, INodeLog log, Action<bool> changed)
+    public SpaceMonitor(long reserveBytes, Func<DiskSpace> measure, INodeLog log, Action<bool> onFullChanged)
     {
         _reserve = reserveBytes;
         _measure = measure;
         _log = log;
-        _changed = changed;
+        _onFullChanged = onFullChanged;
     }
 
     public bool IsNearlyFull => _isNearlyFull;
@@ -75,16 +75,16 @@ internal sealed class SpaceMonitor : IDisposable
 
     // A fast writer can fill the reserve of a small disk between two periodic measurements. Only one thread at a time
     // calls this.
-    public void NoteWritten(long bytes)
+    public void RecordLogWrite(long bytes)
     {
-        _writtenBytes += bytes;
-        if (_writtenBytes < BytesPerCheck) { return; }
-        _writtenBytes = 0;
+        _logBytes += bytes;
+        if (_logBytes < BytesPerCheck) { return; }
+        _logBytes = 0;
         MeasureSoon();
     }
 
     public void MeasureSoon() =>
-        ThreadPool.UnsafeQueueUserWorkItem(static watch => watch.Measure(), this, preferLocal: false);
+        ThreadPool.UnsafeQueueUserWorkItem(static monitor => monitor.Measure(), this, preferLocal: false);
 
     // Returns true if a volume may create a file. It may wait for the disk. Thread-safe.
     public bool AdmitsFile()
@@ -96,9 +96,9 @@ internal sealed class SpaceMonitor : IDisposable
     // Returns true if a volume may write this many bytes. It may wait for the disk. Thread-safe.
     public bool Admits(long bytes)
     {
-        if (Interlocked.Add(ref _admittedBytes, bytes) >= BytesPerCheck)
+        if (Interlocked.Add(ref _volumeBytes, bytes) >= BytesPerCheck)
         {
-            Volatile.Write(ref _admittedBytes, 0);
+            Volatile.Write(ref _volumeBytes, 0);
             Measure();
         }
 
@@ -115,11 +115,11 @@ internal sealed class SpaceMonitor : IDisposable
             Volatile.Write(ref _freeBytes, space.FreeBytes);
             Volatile.Write(ref _totalBytes, space.TotalBytes);
             long reserve = Math.Min(_reserve, space.TotalBytes / 10);
-            long inodes = _reserve == 0 ? 0 : space.ReservedInodes;
+            long inodeReserve = _reserve == 0 ? 0 : space.ReservedInodes;
             bool hasInodes = space.TotalInodes > 0;
             Volatile.Write(ref _usableBytes, space.UsableBytes);
             Volatile.Write(ref _freeInodes, hasInodes ? space.FreeInodes : -1);
-            Volatile.Write(ref _filesBeforeCheck, hasInodes ? (space.FreeInodes - inodes) / 8 : long.MaxValue);
+            Volatile.Write(ref _filesBeforeCheck, hasInodes ? (space.FreeInodes - inodeReserve) / 8 : long.MaxValue);
             SpaceLevel level = new MemberDisk(space.TotalBytes, space.UsableBytes, RefusesWrites: false).Level;
             if (level != _level)
             {
@@ -128,18 +128,19 @@ internal sealed class SpaceMonitor : IDisposable
             }
 
             _isFullForDefault = space.FreeBytes < Threshold(reserve / 2, _isFullForDefault)
-                || space.FreeInodes < Threshold(inodes / 2, _isFullForDefault);
-            _lacksInodes = space.FreeInodes < Threshold(inodes, _isNearlyFull);
+                || space.FreeInodes < Threshold(inodeReserve / 2, _isFullForDefault);
+            _lacksInodes = space.FreeInodes < Threshold(inodeReserve, _isNearlyFull);
             bool isNearlyFull = space.FreeBytes < Threshold(reserve, _isNearlyFull) || _lacksInodes;
             if (isNearlyFull == _isNearlyFull) { return; }
 
             _isNearlyFull = isNearlyFull;
-            _changed(isNearlyFull); // This precedes the log line, because an operator may act on that line at once.
+            // This precedes the log line, because an operator may act on that line at once.
+            _onFullChanged(isNearlyFull);
             _log.Write(
                 isNearlyFull ? LogSeverity.Error : LogSeverity.Info, isNearlyFull ? "disk-nearly-full" : "disk-has-room",
                 new LogField("free-bytes", space.FreeBytes), new LogField("reserve-bytes", reserve),
-                new LogField("effect", isNearlyFull ? Refusal : "writes are accepted"),
-                new LogField("free-inodes", FreeInodes), new LogField("reserve-inodes", inodes));
+                new LogField("effect", isNearlyFull ? RefusalMessage : "writes are accepted"),
+                new LogField("free-inodes", FreeInodes), new LogField("reserve-inodes", inodeReserve));
         }
         catch (DiskException e)
         {

@@ -21,12 +21,12 @@ internal sealed class SyncThread
     // The pause between two attempts to create a segment on a full disk.
     private static readonly TimeSpan FullDiskPause = TimeSpan.FromMilliseconds(20);
 
-    private static readonly TimeSpan QuickSync = TimeSpan.FromMilliseconds(0.5);
+    private static readonly TimeSpan FastSyncThreshold = TimeSpan.FromMilliseconds(0.5);
 
     // The minimum interval between two calls of WriteAheadLog.EndPeriod.
     private static readonly TimeSpan ShrinkPeriod = TimeSpan.FromSeconds(15);
 
-    private const int MaxDoorThreadTurns = 16; // After that, a door's thread returns to its clients.
+    private const int MaxInlineSyncs = 16; // After that, a door's thread returns to its clients.
 
     private const int SyncsPerSample = 7; // CPU time is measured for one of this many fsyncs.
 
@@ -38,8 +38,8 @@ internal sealed class SyncThread
     private readonly JobRateLimiter _limiter;
     private readonly Thread _thread;
     private readonly LogQueue _waiting;
-    private readonly List<LogBatch> _taken = new(8);
-    private bool _sleeps; // The sync thread waits in WaitForWork, and no post has woken it yet.
+    private readonly List<LogBatch> _currentBatches = new(8);
+    private bool _isSleeping; // The sync thread waits in WaitForWork, and no post has woken it yet.
 
     // Invariant: one thread at a time uses _log and _currentBatches. That is a door's thread while this is true, and
     // otherwise the sync thread. It becomes true only while _isSleeping, and only the claiming thread resets it.
@@ -47,11 +47,11 @@ internal sealed class SyncThread
     private bool _isStopping;
     private bool _mustPrepare = true; // The next segment must be prepared even if no batch arrives.
     private long _diskFullAt; // When a segment last failed for lack of space; 0 if the last attempt succeeded.
-    private Thread? _job;
+    private Thread? _segmentThread;
     private long _syncs;
     private long _cpuTicks;
     private long _periodBegan = Stopwatch.GetTimestamp();
-    private TimeSpan _lastSync;
+    private TimeSpan _lastSyncDuration;
     private volatile bool _hasFailed; // Never becomes false again.
 
     public SyncThread(
@@ -85,14 +85,14 @@ internal sealed class SyncThread
         lock (_gate)
         {
             _waiting.Add(batch);
-            if (!_sleeps || _isClaimed) { return; }
-            if (_waiting.Count == 1 && !_isStopping && !_hasFailed && DoorThread.TryOwe(this))
+            if (!_isSleeping || _isClaimed) { return; }
+            if (_waiting.Count == 1 && !_isStopping && !_hasFailed && DoorThread.TryClaim(this))
             {
                 _isClaimed = true;
                 return;
             }
 
-            _sleeps = false;
+            _isSleeping = false;
             Monitor.Pulse(_gate);
         }
     }
@@ -107,7 +107,7 @@ internal sealed class SyncThread
             Monitor.Pulse(_gate);
         }
 
-        return _thread.Join(timeout) && _job?.Join(timeout) != false;
+        return _thread.Join(timeout) && _segmentThread?.Join(timeout) != false;
     }
 
     // Returns the work to the sync thread, because the door's thread that claimed it must wait for something else.
@@ -122,19 +122,19 @@ internal sealed class SyncThread
 
     // Writes and syncs the log on a door's thread, which has claimed the work with DoorThread.TryClaim. It also handles
     // the batches that arrive meanwhile, for a limited number of rounds.
-    public void SyncHere()
+    public void SyncInline()
     {
         // If fsyncs are slow, another thread takes over this thread's clients meanwhile. If they are fast, this thread
         // serves those clients sooner than another could, and as one batch.
-        if (_lastSync > QuickSync) { DoorThread.WillWait(); }
-        for (int turn = 1; ; turn++)
+        if (_lastSyncDuration > FastSyncThreshold) { DoorThread.BeforeBlocking(); }
+        for (int round = 1; ; round++)
         {
-            lock (_gate) { _waiting.Take(_taken); }
-            WriteTaken();
+            lock (_gate) { _waiting.DequeueForSync(_currentBatches); }
+            WriteAndSync();
             lock (_gate)
             {
                 // An event loop that this thread has claimed meanwhile must not wait for the fsyncs of the other loops.
-                bool mayContinue = turn < MaxDoorThreadTurns && !DoorThread.IsOwing && !_isStopping && !_hasFailed;
+                bool mayContinue = round < MaxInlineSyncs && !DoorThread.HasClaimedWork && !_isStopping && !_hasFailed;
                 if (_waiting.Count > 0 && mayContinue) { continue; }
                 _isClaimed = false;
                 if (_waiting.Count == 0 && !_isStopping && !_hasFailed && !_mustPrepare) { return; }
@@ -146,35 +146,35 @@ internal sealed class SyncThread
 
     private void Run()
     {
-        while (Take())
+        while (WaitForWork())
         {
-            if (_taken.Count > 0) { WriteTaken(); }
-            else { Prepare(); }
+            if (_currentBatches.Count > 0) { WriteAndSync(); }
+            else { PrepareSegment(); }
         }
     }
 
-    private void WriteTaken()
+    private void WriteAndSync()
     {
         try
         {
             Invariant.Holds(_isClaimed == (Thread.CurrentThread != _thread), $"the log has a second writer");
-            TimeSpan? began = ++_syncs % SyncsPerSample == 0 ? Libc.ThreadTime() : null;
+            TimeSpan? cpuStart = ++_syncs % SyncsPerSample == 0 ? Libc.ThreadCpuTime() : null;
             long start = Stopwatch.GetTimestamp();
             long bytes = 0;
-            foreach (LogBatch batch in _taken)
+            foreach (LogBatch batch in _currentBatches)
             {
                 bytes += batch.Records.Bytes;
                 _log.Write(batch.Records);
             }
 
             _log.Sync();
-            _lastSync = Stopwatch.GetElapsedTime(start);
-            _latency.Add(_lastSync, bytes);
-            foreach (LogBatch batch in _taken) { batch.NoteSynced(); }
-            if (began is { } since) { _cpuTicks += (Libc.ThreadTime() - since).Ticks * SyncsPerSample; }
-            _persisted(_taken);
-            _taken.Clear();
-            if (_diskFullAt == 0 || Stopwatch.GetElapsedTime(_diskFullAt) >= FullDiskPause) { Prepare(); }
+            _lastSyncDuration = Stopwatch.GetElapsedTime(start);
+            _latency.Add(_lastSyncDuration, bytes);
+            foreach (LogBatch batch in _currentBatches) { batch.MarkSynced(); }
+            if (cpuStart is { } since) { _cpuTicks += (Libc.ThreadCpuTime() - since).Ticks * SyncsPerSample; }
+            _persisted(_currentBatches);
+            _currentBatches.Clear();
+            if (_diskFullAt == 0 || Stopwatch.GetElapsedTime(_diskFullAt) >= FullDiskPause) { PrepareSegment(); }
         }
         catch (Exception e)
         {
@@ -193,18 +193,18 @@ internal sealed class SyncThread
     // may be busy with long compactions.
     private void StartJob(SegmentJob job)
     {
-        _job = new Thread(RunJob) { IsBackground = true, Name = "quorate-segment" };
-        _job.Start();
+        _segmentThread = new Thread(RunJob) { IsBackground = true, Name = "quorate-segment" };
+        _segmentThread.Start();
 
         void RunJob()
         {
             try { _limiter.Run(job.Run); }
             catch (Exception e) { Fail(e); }
-            PrepareAgain();
+            RequestPrepare();
         }
     }
 
-    private void PrepareAgain()
+    private void RequestPrepare()
     {
         lock (_gate)
         {
@@ -213,7 +213,7 @@ internal sealed class SyncThread
         }
     }
 
-    private void Prepare()
+    private void PrepareSegment()
     {
         try
         {
@@ -223,7 +223,7 @@ internal sealed class SyncThread
                 _log.EndPeriod();
             }
 
-            if (_log.TryShrink()) { PrepareAgain(); }
+            if (_log.TryShrink()) { RequestPrepare(); }
             else { _log.PrepareNext(); }
             _diskFullAt = 0;
         }
@@ -239,7 +239,7 @@ internal sealed class SyncThread
     }
 
     // Waits for work. It takes no batch if there is only the next segment to prepare.
-    private bool Take()
+    private bool WaitForWork()
     {
         lock (_gate)
         {
@@ -252,13 +252,13 @@ internal sealed class SyncThread
                     return true;
                 }
 
-                _sleeps = true;
+                _isSleeping = true;
                 Monitor.Wait(_gate, ShrinkPeriod / 3);
-                _sleeps = false;
+                _isSleeping = false;
             }
 
             if (_hasFailed) { return false; }
-            _waiting.Take(_taken);
+            _waiting.DequeueForSync(_currentBatches);
             return true;
         }
     }

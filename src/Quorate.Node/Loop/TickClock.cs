@@ -11,11 +11,11 @@ internal sealed class TickClock
 {
     // The maximum number of missed ticks that are run late, in addition to those that the loop postponed on purpose. By
     // default that is 100 ms, far below an election timeout.
-    public const int MaxAtOnce = 10;
+    public const int MaxCatchUpTicks = 10;
 
     private readonly long _period;
     private readonly Func<long> _now;
-    private long _next;
+    private long _nextTickAt;
     private int _postponed;
 
     // `now` returns Stopwatch timestamps.
@@ -23,7 +23,7 @@ internal sealed class TickClock
     {
         _now = now ?? Stopwatch.GetTimestamp;
         _period = Stopwatch.Frequency * milliseconds / 1000;
-        _next = _now() + _period;
+        _nextTickAt = _now() + _period;
     }
 
     public long Skipped { get; private set; }
@@ -35,19 +35,19 @@ internal sealed class TickClock
     // `postponable` ticks. It rounds up, because the loop would otherwise wake twice.
     public int MillisecondsLeft(int postponable = 0)
     {
-        _postponed = Math.Min(postponable, MaxAtOnce - 1);
-        long left = _next + (_postponed * _period) - _now();
+        _postponed = Math.Min(postponable, MaxCatchUpTicks - 1);
+        long left = _nextTickAt + (_postponed * _period) - _now();
         return left <= 0 ? 0 : (int)(((left * 1000) + Stopwatch.Frequency - 1) / Stopwatch.Frequency);
     }
 
     // Returns the number of ticks to run now, and skips any further ones that are due.
     public int TakeDue()
     {
-        long late = _now() - _next;
-        if (late < 0) { return 0; }
-        long due = (late / _period) + 1;
-        _next += due * _period;
-        int taken = (int)Math.Min(due, MaxAtOnce + _postponed);
+        long overdue = _now() - _nextTickAt;
+        if (overdue < 0) { return 0; }
+        long due = (overdue / _period) + 1;
+        _nextTickAt += due * _period;
+        int taken = (int)Math.Min(due, MaxCatchUpTicks + _postponed);
         Skipped += due - taken;
         return taken;
     }

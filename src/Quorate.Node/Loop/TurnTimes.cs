@@ -12,22 +12,22 @@ internal sealed class TurnTimes
 {
     private readonly Dictionary<ShardId, EntryTimes> _shards = [];
     // The cached timestamp of the requests that complete together; 0 if it has not been read yet.
-    private long _done;
+    private long _completedAt;
 
-    public long Turn { get; private set; }
+    public long TurnStart { get; private set; }
 
     // True if fast requests get timings too, as tracing needs. Any thread.
-    public bool TimesAll { get; set; }
+    public bool TimesAllRequests { get; set; }
 
-    public void BeginTurn() => (Turn, _done) = (Stopwatch.GetTimestamp(), 0);
+    public void BeginTurn() => (TurnStart, _completedAt) = (Stopwatch.GetTimestamp(), 0);
 
     // Requests that complete after a shard has made new state visible get a new timestamp.
-    public void Published() => _done = 0;
+    public void Published() => _completedAt = 0;
 
     public void Progressed(ShardId shard, LogIndex last, LogIndex durable, LogIndex commit)
     {
         if (!_shards.TryGetValue(shard, out EntryTimes? times)) { _shards[shard] = times = new EntryTimes(); }
-        times.Note(Turn, last, durable, commit);
+        times.RecordProgress(TurnStart, last, durable, commit);
     }
 
     public void Applied(ShardId shard, LogIndex index)
@@ -36,35 +36,37 @@ internal sealed class TurnTimes
     }
 
     // Returns the timestamps of an entry. From the first call on, the shard remembers more of its entries.
-    public EntryMoments MomentsOf(ShardId shard, LogIndex entry)
+    public EntryTimestamps TimestampsOf(ShardId shard, LogIndex entry)
     {
         if (!_shards.TryGetValue(shard, out EntryTimes? times)) { return default; }
-        times.Remember();
-        EntryTimes.Stamps stamps = times.Of(entry);
-        return new(stamps.Logged, stamps.Synced, stamps.Agreed, stamps.Applied);
+        times.GrowForQueries();
+        EntryTimes.Stamps stamps = times.StampsOf(entry);
+        return new(stamps.Appended, stamps.Synced, stamps.Committed, stamps.Applied);
     }
 
     // The shard's replica has left this node.
     public void Forget(ShardId shard) => _shards.Remove(shard);
 
     // Returns null if the request succeeded quickly and tracing is off.
-    public RequestTimes? Of(ShardId shard, LogIndex entry, RequestOutcome outcome, long submitted, long taken) =>
-        Done - submitted < RequestTimes.SlowTicks && outcome == RequestOutcome.Done && !TimesAll
+    public RequestTimes? TimesOf(
+        ShardId shard, LogIndex entry, RequestOutcome outcome, long submitted, long dequeued) =>
+        Done - submitted < RequestTimes.SlowTicks && outcome == RequestOutcome.Done && !TimesAllRequests
             ? null
-            : Make(shard, entry, outcome, submitted, taken);
+            : BuildTimes(shard, entry, outcome, submitted, dequeued);
 
-    private long Done => _done == 0 ? _done = Stopwatch.GetTimestamp() : _done;
+    private long Done => _completedAt == 0 ? _completedAt = Stopwatch.GetTimestamp() : _completedAt;
 
-    private RequestTimes Make(ShardId shard, LogIndex entry, RequestOutcome outcome, long submitted, long taken)
+    private RequestTimes BuildTimes(
+        ShardId shard, LogIndex entry, RequestOutcome outcome, long submitted, long dequeued)
     {
-        long done = Math.Max(_done, submitted);
-        taken = taken == 0 ? done : Math.Clamp(taken, submitted, done);
-        if (outcome == RequestOutcome.NoLeader) { return new(entry, submitted, taken, done, done, done, done); }
-        EntryTimes.Stamps stamps = _shards.GetValueOrDefault(shard)?.Of(entry) ?? default;
-        long logged = Math.Clamp(stamps.Logged, taken, done);
-        long agreed = stamps.Agreed == 0 ? done : Math.Clamp(stamps.Agreed, logged, done);
+        long done = Math.Max(_completedAt, submitted);
+        dequeued = dequeued == 0 ? done : Math.Clamp(dequeued, submitted, done);
+        if (outcome == RequestOutcome.NoLeader) { return new(entry, submitted, dequeued, done, done, done, done); }
+        EntryTimes.Stamps stamps = _shards.GetValueOrDefault(shard)?.StampsOf(entry) ?? default;
+        long appended = Math.Clamp(stamps.Appended, dequeued, done);
+        long committed = stamps.Committed == 0 ? done : Math.Clamp(stamps.Committed, appended, done);
         // If a quorum committed the entry before the local fsync ended, the request did not wait for that fsync.
-        long synced = stamps.Synced > 0 && stamps.Synced <= agreed ? Math.Max(stamps.Synced, logged) : logged;
-        return new(entry, submitted, taken, logged, synced, agreed, done);
+        long synced = stamps.Synced > 0 && stamps.Synced <= committed ? Math.Max(stamps.Synced, appended) : appended;
+        return new(entry, submitted, dequeued, appended, synced, committed, done);
     }
 }

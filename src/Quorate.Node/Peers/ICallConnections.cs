@@ -14,7 +14,7 @@ public interface ICallConnections
     ImmutableArray<NodeId> Peers { get; }
 
     /// <summary>The handler for incoming connections. While it is null, the handshake declines them.</summary>
-    Action<CallConnection>? Taker { set; }
+    Action<CallConnection>? AcceptHandler { set; }
 
     /// <summary>
     /// Connects to a member. It blocks for at most one handshake timeout for each of the member's addresses.
@@ -33,5 +33,5 @@ public interface ICallConnections
 public sealed record CallConnection(NodeId Peer, Socket Socket, Stream Stream)
 {
     /// <summary>True if there is no TLS, so the socket may be used directly.</summary>
-    public bool IsPlain => Stream is NetworkStream;
+    public bool IsPlaintext => Stream is NetworkStream;
 }

@@ -37,7 +37,7 @@ internal static class LinkFrame
     public const int HeaderBytes = 13;
     private const int LengthCrcOffset = 4;
     private const int CrcOffset = 8;
-    private const int CheckedOffset = 12;
+    private const int KindOffset = 12;
     private const byte Version = 2;
 
     // This only copies. WriteChecksums computes the CRCs later, on the thread that writes the frame.
@@ -52,23 +52,23 @@ internal static class LinkFrame
 
     // The size of a frame that Append has written, with its header.
     public static int BytesOf(ReadOnlySpan<byte> frame) =>
-        CheckedOffset + BinaryPrimitives.ReadInt32LittleEndian(frame);
+        KindOffset + BinaryPrimitives.ReadInt32LittleEndian(frame);
 
     // Fills in the checksums of all frames of a buffer.
-    public static void Seal(ByteWriter frames) => Seal(frames, 0, frames.Length);
+    public static void WriteChecksums(ByteWriter frames) => WriteChecksums(frames, 0, frames.Length);
 
     // The same for the frames between two offsets.
-    public static void Seal(ByteWriter frames, int offset, int end)
+    public static void WriteChecksums(ByteWriter frames, int offset, int end)
     {
         while (offset < end)
         {
             Span<byte> header = frames.Patch(offset, HeaderBytes);
             int length = BinaryPrimitives.ReadInt32LittleEndian(header);
             uint lengthCrc = Crc32C.Compute(header[..4]);
-            uint crc = Crc32C.Append(lengthCrc, frames.Patch(offset + CheckedOffset, length));
+            uint crc = Crc32C.Append(lengthCrc, frames.Patch(offset + KindOffset, length));
             BinaryPrimitives.WriteUInt32LittleEndian(header[LengthCrcOffset..], lengthCrc);
             BinaryPrimitives.WriteUInt32LittleEndian(header[CrcOffset..], crc);
-            offset += CheckedOffset + length;
+            offset += KindOffset + length;
         }
     }
 
@@ -87,17 +87,17 @@ internal static class LinkFrame
     }
 
     // True if the header claims this kind. The checksums are not verified.
-    public static bool IsOf(ReadOnlySpan<byte> header, LinkFrameKind kind) => header[CheckedOffset] == ((Version << 4) | (byte)kind);
+    public static bool HasKind(ReadOnlySpan<byte> header, LinkFrameKind kind) => header[KindOffset] == ((Version << 4) | (byte)kind);
 
     public static LinkFrameKind Check(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload)
     {
-        uint crc = Crc32C.Append(Crc32C.Append(Crc32C.Compute(header[..4]), header.Slice(CheckedOffset, 1)), payload);
+        uint crc = Crc32C.Append(Crc32C.Append(Crc32C.Compute(header[..4]), header.Slice(KindOffset, 1)), payload);
         if (crc != BinaryPrimitives.ReadUInt32LittleEndian(header[CrcOffset..]))
         {
             throw new PeerProtocolException("the checksum of a frame does not match");
         }
 
-        byte kind = header[CheckedOffset];
+        byte kind = header[KindOffset];
         return kind >> 4 == Version && (kind & 0xF) is >= 1 and <= 9 and not 7
             ? (LinkFrameKind)(kind & 0xF)
             : throw new PeerProtocolException($"a frame is of unknown kind 0x{kind:x2}");

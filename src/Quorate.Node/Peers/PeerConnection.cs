@@ -9,7 +9,7 @@ internal sealed class PeerConnection : IDisposable
     private readonly Socket _socket;
     private readonly Timer _deadline;
     private int _isClosed;
-    private long _lastHeard = Environment.TickCount64;
+    private long _lastReceivedAt = Environment.TickCount64;
 
     // The deadline covers connecting and the whole handshake, so a peer that sends one byte a second cannot extend it.
     public PeerConnection(Socket socket, TimeSpan deadline)
@@ -35,13 +35,13 @@ internal sealed class PeerConnection : IDisposable
     public bool CanSendWithoutWaiting => Stream is NetworkStream && Platform.HasEpoll;
 
     // Set once an event loop has found a malformed frame. The connection's remaining frames are then discarded.
-    public bool IsPoisoned { get; set; }
+    public bool HasMalformedFrame { get; set; }
 
     // Event loop 0 tracks which peers are alive, so NodeCore.LoopsFor passes it at least one received frame per period
     // (half a heartbeat interval). This is the last period in which it did so. Only the reader's thread uses it.
     public long LastLivenessPeriod { get; set; } = -1;
 
-    public long MillisecondsSilent => Environment.TickCount64 - Volatile.Read(ref _lastHeard);
+    public long MillisecondsSilent => Environment.TickCount64 - Volatile.Read(ref _lastReceivedAt);
 
     // The kernel's estimate of the round-trip time; null if it is not available.
     public TimeSpan? RoundTrip
@@ -49,14 +49,14 @@ internal sealed class PeerConnection : IDisposable
         get
         {
             const int Tcp = 6; // IPPROTO_TCP.
-            const int Information = 11; // TCP_INFO: struct tcp_info, whose tcpi_rtt has microseconds.
-            const int RoundTripAt = 68;
+            const int TcpInfo = 11; // TCP_INFO: struct tcp_info, whose tcpi_rtt has microseconds.
+            const int RoundTripOffset = 68;
             if (!Platform.HasEpoll) { return null; }
-            Span<byte> info = stackalloc byte[RoundTripAt + sizeof(uint)];
+            Span<byte> info = stackalloc byte[RoundTripOffset + sizeof(uint)];
             try
             {
-                return _socket.GetRawSocketOption(Tcp, Information, info) == info.Length
-                    ? TimeSpan.FromMicroseconds(BitConverter.ToUInt32(info[RoundTripAt..]))
+                return _socket.GetRawSocketOption(Tcp, TcpInfo, info) == info.Length
+                    ? TimeSpan.FromMicroseconds(BitConverter.ToUInt32(info[RoundTripOffset..]))
                     : null;
             }
             catch (Exception e) when (PeerErrors.IsConnectionError(e))
@@ -73,16 +73,16 @@ internal sealed class PeerConnection : IDisposable
     }
 
     // Records the remote address for log messages. The socket must be connected.
-    public void LearnRemote() => Remote = _socket.RemoteEndPoint?.ToString() ?? "?";
+    public void RecordRemoteAddress() => Remote = _socket.RemoteEndPoint?.ToString() ?? "?";
 
     // Ends the handshake, and replaces its deadline with an idle timeout.
-    public void Establish(TimeSpan idle)
+    public void CompleteHandshake(TimeSpan idle)
     {
         _deadline.Dispose();
         _socket.ReceiveTimeout = (int)idle.TotalMilliseconds;
         _socket.SendTimeout = (int)idle.TotalMilliseconds;
         LimitUnsentBytes();
-        Heard();
+        MarkReceived();
     }
 
     // The kernel would otherwise queue megabytes of bulk data ahead of high-priority frames. Bytes in flight do not
@@ -90,16 +90,16 @@ internal sealed class PeerConnection : IDisposable
     private void LimitUnsentBytes()
     {
         const int Tcp = 6; // IPPROTO_TCP.
-        const int Unsent = 25; // TCP_NOTSENT_LOWAT.
+        const int NotSentLowWater = 25; // TCP_NOTSENT_LOWAT.
         if (!Platform.HasEpoll) { return; }
-        try { _socket.SetRawSocketOption(Tcp, Unsent, BitConverter.GetBytes(2 * SendQueue.SliceBytes)); }
+        try { _socket.SetRawSocketOption(Tcp, NotSentLowWater, BitConverter.GetBytes(2 * SendQueue.SliceBytes)); }
         catch (SocketException)
         {
             // Some sandboxes lack the option. The link works without it.
         }
     }
 
-    public void Heard() => Volatile.Write(ref _lastHeard, Environment.TickCount64);
+    public void MarkReceived() => Volatile.Write(ref _lastReceivedAt, Environment.TickCount64);
 
     // Returns how many of these bytes the socket accepts without blocking. That is 0 if it is full, uses TLS, or is
     // broken. A later blocking write reports any error.
@@ -112,7 +112,7 @@ internal sealed class PeerConnection : IDisposable
 
     // Half-closes the connection. The peer reads what was sent and then the end of the stream, and this side can still
     // read.
-    public void EndSending()
+    public void ShutdownSend()
     {
         try { _socket.Shutdown(SocketShutdown.Send); }
         catch (Exception e) when (PeerErrors.IsConnectionError(e))
@@ -123,7 +123,7 @@ internal sealed class PeerConnection : IDisposable
 
     // Passes ownership of the socket and the stream to the caller, after the handshake. Returns false if the connection
     // is already closed, as after its deadline.
-    public bool TryTransfer()
+    public bool TryReleaseOwnership()
     {
         _deadline.Dispose();
         return Interlocked.Exchange(ref _isClosed, 1) == 0;

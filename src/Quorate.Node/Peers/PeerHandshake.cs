@@ -67,12 +67,12 @@ internal static class PeerHandshake
     public const int MaxPayload = 512;
     private const ushort Version = 1;
     // The first byte of a question that opens a connection for calls. The purpose follows it.
-    private const byte ForCalls = 0x43;
+    private const byte CallsMarker = 0x43;
     private const int PurposeBytes = 2;
     private static readonly byte[] Magic = "QRPL"u8.ToArray();
 
     // True if a connection's first bytes are this protocol's magic number, in plaintext.
-    public static bool IsPlain(ReadOnlySpan<byte> start) => start.SequenceEqual(Magic);
+    public static bool IsPlaintext(ReadOnlySpan<byte> start) => start.SequenceEqual(Magic);
 
     public static ulong NewNonce()
     {
@@ -109,7 +109,7 @@ internal static class PeerHandshake
     }
 
     // Sends a question and returns its answer. This establishes no link.
-    public static ReadOnlyMemory<byte> Ask(Stream stream, LinkFrameReader reader, ReadOnlySpan<byte> question)
+    public static ReadOnlyMemory<byte> Query(Stream stream, LinkFrameReader reader, ReadOnlySpan<byte> question)
     {
         var bytes = new ByteWriter(MaxPayload);
         bytes.Raw(question);
@@ -122,17 +122,17 @@ internal static class PeerHandshake
     // question, which has been answered.
     public static PeerCaller? Accept(
         Stream stream, LinkFrameReader reader, PeerIdentity self, Func<NodeId, bool> isPeer,
-        Func<ReadOnlyMemory<byte>, byte[]>? answer, Func<PeerPurpose, bool> takes)
+        Func<ReadOnlyMemory<byte>, byte[]>? answer, Func<PeerPurpose, bool> acceptsPurpose)
     {
         ExpectMagic(reader);
         (LinkFrameKind kind, ReadOnlyMemory<byte> frame) = Read(reader, MaxPayload);
         PeerPurpose purpose = kind == LinkFrameKind.Question ? PurposeOf(frame.Span) : PeerPurpose.Link;
-        bool isForCalls = purpose != PeerPurpose.Link && takes(purpose);
+        bool isForCalls = purpose != PeerPurpose.Link && acceptsPurpose(purpose);
         if (kind == LinkFrameKind.Question && !isForCalls && answer is not null)
         {
-            var answered = new ByteWriter();
-            answered.Raw(answer(frame));
-            Send(stream, withMagic: true, LinkFrameKind.Answer, answered);
+            var reply = new ByteWriter();
+            reply.Raw(answer(frame));
+            Send(stream, withMagic: true, LinkFrameKind.Answer, reply);
             return null;
         }
 
@@ -184,17 +184,21 @@ internal static class PeerHandshake
 
     // Peeks at the first bytes of a connection, and returns the node that the dialer claims to be and whether it
     // connects for calls. Returns null if more bytes are needed, and NodeId.None if this is not a peer's handshake.
-    public static (NodeId Node, bool IsForCalls)? CallerOf(ReadOnlySpan<byte> start)
+    public static (NodeId Node, bool IsForCalls)? PeekCaller(ReadOnlySpan<byte> start)
     {
         const int HelloBytes = 42;
         int frame = Magic.Length + LinkFrame.HeaderBytes;
-        if (!IsStartOf(start, Magic)) { return (NodeId.None, false); }
+        if (!PrefixMatches(start, Magic)) { return (NodeId.None, false); }
         if (start.Length < frame) { return null; }
-        bool isForCalls = LinkFrame.IsOf(start[Magic.Length..], LinkFrameKind.Question);
-        if (!isForCalls && !LinkFrame.IsOf(start[Magic.Length..], LinkFrameKind.Hello)) { return (NodeId.None, false); }
+        bool isForCalls = LinkFrame.HasKind(start[Magic.Length..], LinkFrameKind.Question);
+        if (!isForCalls && !LinkFrame.HasKind(start[Magic.Length..], LinkFrameKind.Hello))
+        {
+            return (NodeId.None, false);
+        }
+
         if (isForCalls)
         {
-            if (!IsStartOf(start[frame..], [ForCalls])) { return (NodeId.None, false); }
+            if (!PrefixMatches(start[frame..], [CallsMarker])) { return (NodeId.None, false); }
             frame += PurposeBytes;
         }
 
@@ -203,10 +207,10 @@ internal static class PeerHandshake
         return (ReadHello(ref bytes).From, isForCalls);
     }
 
-    private static bool IsStartOf(ReadOnlySpan<byte> start, ReadOnlySpan<byte> whole) => start.CommonPrefixLength(whole) == Math.Min(start.Length, whole.Length);
+    private static bool PrefixMatches(ReadOnlySpan<byte> start, ReadOnlySpan<byte> whole) => start.CommonPrefixLength(whole) == Math.Min(start.Length, whole.Length);
 
     private static PeerPurpose PurposeOf(ReadOnlySpan<byte> frame) =>
-        frame is [ForCalls, byte purpose, ..] ? (PeerPurpose)purpose : PeerPurpose.Link;
+        frame is [CallsMarker, byte purpose, ..] ? (PeerPurpose)purpose : PeerPurpose.Link;
 
     private static (PeerRefusal Reason, string Text)? FindRefusal(
         Hello hello, PeerIdentity self, Func<NodeId, bool> isPeer, bool isForCalls)
@@ -272,7 +276,7 @@ internal static class PeerHandshake
     private static ByteWriter WriteHello(PeerIdentity self, NodeId to, ulong nonce, PeerPurpose purpose)
     {
         var hello = new ByteWriter(64);
-        if (purpose != PeerPurpose.Link) { hello.Raw([ForCalls, (byte)purpose]); }
+        if (purpose != PeerPurpose.Link) { hello.Raw([CallsMarker, (byte)purpose]); }
         hello.U16(Version);
         hello.U64(self.Cluster.Value);
         hello.U64(self.Node.Value);
@@ -289,7 +293,7 @@ internal static class PeerHandshake
     {
         var frame = new ByteWriter();
         LinkFrame.Append(frame, kind, payload.Written);
-        LinkFrame.Seal(frame);
+        LinkFrame.WriteChecksums(frame);
         byte[] bytes = withMagic ? [.. Magic, .. frame.Written] : frame.ToArray();
         stream.Write(bytes);
         stream.Flush();

@@ -21,7 +21,7 @@ public static class PeerInquiry
     /// <param name="timeout">The time limit for the whole exchange.</param>
     /// <exception cref="IOException">No answer arrived.</exception>
     /// <exception cref="SocketException">The connection could not be established.</exception>
-    public static ReadOnlyMemory<byte> Ask(PeerStreamFactory streams, PeerAddress address, ReadOnlyMemory<byte> question, TimeSpan timeout)
+    public static ReadOnlyMemory<byte> Query(PeerStreamFactory streams, PeerAddress address, ReadOnlyMemory<byte> question, TimeSpan timeout)
     {
         ArgumentNullException.ThrowIfNull(streams);
         ArgumentNullException.ThrowIfNull(address);
@@ -29,10 +29,10 @@ public static class PeerInquiry
         using var connection = new PeerConnection(socket, timeout);
         try
         {
-            Platform.FailFast(socket, address.Host);
+            Platform.DisableLoopbackSynRetries(socket, address.Host);
             socket.Connect(address.Host, address.Port);
             connection.Open(streams(socket, address));
-            return PeerHandshake.Ask(connection.Stream, connection.Reader, question.Span);
+            return PeerHandshake.Query(connection.Stream, connection.Reader, question.Span);
         }
         catch (Exception e) when (connection.IsClosed && PeerErrors.IsConnectionError(e))
         {
@@ -44,19 +44,19 @@ public static class PeerInquiry
     /// <summary>
     /// Answers questions on the peer port of a server whose node has not started yet. It refuses all other connections.
     /// </summary>
-    /// <param name="options">Where to listen, and <see cref="PeerOptions.Answer"/>.</param>
+    /// <param name="options">Where to listen, and <see cref="PeerOptions.QuestionHandler"/>.</param>
     /// <param name="log">Receives refusals and failures.</param>
     /// <returns>Disposing it closes the port.</returns>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static IDisposable Listen(PeerOptions options, INodeLog log)
     {
         ArgumentNullException.ThrowIfNull(options);
-        var network = new PeerNetwork(PeerIdentity.New(default, NodeId.None), options, new NoLinks(log), log);
+        var network = new PeerNetwork(PeerIdentity.New(default, NodeId.None), options, new NullReceiver(log), log);
         network.Start();
         return network;
     }
 
-    private sealed class NoLinks(INodeLog log) : IPeerReceiver
+    private sealed class NullReceiver(INodeLog log) : IPeerReceiver
     {
         public void Received(PeerLink link, PeerConnection connection, ReadOnlyMemory<byte> frame) =>
             link.Release(frame.Length);

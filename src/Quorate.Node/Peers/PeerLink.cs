@@ -18,7 +18,7 @@ internal readonly record struct PeerLinkCounts(
 internal sealed class PeerLink
 {
     // The sender writes a frame up to this size itself, because its checksum and its copy cost less than a wake-up.
-    private const int DirectBytes = 32 * 1024;
+    private const int MaxDirectBytes = 32 * 1024;
     private const int SmallBytes = 4096;
 
     private readonly object _gate = new();
@@ -26,9 +26,9 @@ internal sealed class PeerLink
     private readonly PeerOptions _options;
     private readonly IPeerReceiver _receiver;
     // Called with a null reason when a connection is attached, and with the reason when it is detached.
-    private readonly Action<PeerLink, PeerConnection, string?> _changed;
+    private readonly Action<PeerLink, PeerConnection, string?> _onChanged;
     // Closes the separate connections on which the peer forwards client requests to this node.
-    private readonly Action<NodeId> _endCalls;
+    private readonly Action<NodeId> _closeCalls;
     private readonly Thread _writer;
     private readonly SendQueue _queue;
     private PeerConnection? _connection;
@@ -50,14 +50,14 @@ internal sealed class PeerLink
 
     public PeerLink(
         PeerAddress address, PeerOptions options, IPeerReceiver receiver,
-        Action<PeerLink, PeerConnection, string?> changed, Action<NodeId> endCalls)
+        Action<PeerLink, PeerConnection, string?> onChanged, Action<NodeId> closeCalls)
     {
         Peer = address.Node;
         Address = address;
         _options = options;
         _receiver = receiver;
-        _changed = changed;
-        _endCalls = endCalls;
+        _onChanged = onChanged;
+        _closeCalls = closeCalls;
         _queue = new(options.SendQueueBytes);
         _writer = new Thread(WriteFrames, maxStackSize: 512 * 1024) { IsBackground = true, Name = $"quorate-send-{Peer.Value:x}" };
         _writer.Start();
@@ -101,11 +101,11 @@ internal sealed class PeerLink
         Invariant.Holds(frame.Length <= _options.MaxFrameBytes, $"a frame of {frame.Length} bytes for {Peer}");
         lock (_gate)
         {
-            bool isNext = _writerWaits && !_queue.HasFrames;
+            bool isWriterIdle = _writerWaits && !_queue.HasFrames;
             if (_connection is not null && !_isClosing && _queue.TryAdd(LinkFrameKind.Node, frame, isSystem))
             {
                 _sentFrames++;
-                if (isNext && frame.Length <= DirectBytes && SendAtOnce(_connection)) { return; }
+                if (isWriterIdle && frame.Length <= MaxDirectBytes && TrySendDirectly(_connection)) { return; }
                 if (_writerWaits) { Monitor.PulseAll(_gate); }
                 return;
             }
@@ -152,7 +152,7 @@ internal sealed class PeerLink
             _receiver.Disconnected(Peer);
         }
 
-        _changed(this, connection, null);
+        _onChanged(this, connection, null);
         return null;
     }
 
@@ -177,7 +177,7 @@ internal sealed class PeerLink
         connection.Close();
         if (!isCurrent) { return; }
         _receiver.Disconnected(Peer);
-        _changed(this, connection, reason);
+        _onChanged(this, connection, reason);
     }
 
     // Reads an attached connection until it ends. Returns why it ended.
@@ -189,13 +189,13 @@ internal sealed class PeerLink
             LinkFrameReader reader = connection.Reader;
             while (reader.TryRead(_options.MaxFrameBytes, out LinkFrameKind kind, out ReadOnlyMemory<byte> payload))
             {
-                connection.Heard();
+                connection.MarkReceived();
                 Interlocked.Add(ref _receivedBytes, payload.Length + LinkFrame.HeaderBytes);
                 switch (kind)
                 {
                     case LinkFrameKind.Node:
                         Interlocked.Increment(ref _receivedFrames);
-                        Admit(payload.Length);
+                        ReserveReceiveBytes(payload.Length);
                         _receiver.Received(this, connection, payload);
                         break;
                     case LinkFrameKind.Ping: break;
@@ -252,10 +252,10 @@ internal sealed class PeerLink
     // Sleeps between two attempts to connect; false if the link is closing.
     public bool PauseBeforeDial(TimeSpan pause)
     {
-        long until = Environment.TickCount64 + (long)pause.TotalMilliseconds;
+        long deadline = Environment.TickCount64 + (long)pause.TotalMilliseconds;
         lock (_gate)
         {
-            while (!_isClosing && until - Environment.TickCount64 is > 0 and long left) { Monitor.Wait(_gate, (int)left); }
+            while (!_isClosing && deadline - Environment.TickCount64 is > 0 and long left) { Monitor.Wait(_gate, (int)left); }
             return !_isClosing;
         }
     }
@@ -268,7 +268,7 @@ internal sealed class PeerLink
     public bool Join(TimeSpan timeout) => _writer.Join(timeout);
 
     // Blocks the reader while too many of its bytes wait for the loops. TCP's flow control then slows the peer down.
-    private void Admit(int bytes)
+    private void ReserveReceiveBytes(int bytes)
     {
         // Small frames, such as heartbeats, votes and acknowledgements, get extra room that large frames cannot fill.
         long limit = _options.ReceiveQueueBytes + (bytes <= SmallBytes ? _options.ReceiveQueueBytes / 16L : 0);
@@ -288,11 +288,11 @@ internal sealed class PeerLink
 
     // The caller holds the lock, the frame is the only one queued, and the writer sleeps. Returns false if the writer
     // must send the rest of the frame. The writer then also sees any error.
-    private bool SendAtOnce(PeerConnection connection)
+    private bool TrySendDirectly(PeerConnection connection)
     {
         if (!connection.CanSendWithoutWaiting) { return false; }
-        ReadOnlySpan<byte> frame = _queue.SealOnlyFrame();
-        if (!_queue.NoteSent(connection.SendWithoutWaiting(frame))) { return false; }
+        ReadOnlySpan<byte> frame = _queue.ChecksumOnlyFrame();
+        if (!_queue.MarkSent(connection.SendWithoutWaiting(frame))) { return false; }
         Interlocked.Add(ref _sentBytes, frame.Length);
         _directFrames++;
         return true;
@@ -304,7 +304,7 @@ internal sealed class PeerLink
         {
             while (NextBatch(out PeerConnection? connection, out FrameSlice slice))
             {
-                if (_receiver.IsStalled) { HangUp(connection); }
+                if (_receiver.IsStalled) { DisconnectWhileStalled(connection); }
                 else if (connection is not null) { WriteBatch(connection, slice); }
             }
         }
@@ -314,17 +314,17 @@ internal sealed class PeerLink
     // Disconnects from the peer while an event loop is stalled. Pings bypass the loops, so the peer would otherwise
     // consider this node alive and wait for it forever. The writer thread does this, because a disk that blocks the
     // loop may block the whole thread pool too.
-    private void HangUp(PeerConnection? connection)
+    private void DisconnectWhileStalled(PeerConnection? connection)
     {
         if (connection is not null) { Detach(connection, "a loop of this member is stalled"); }
-        _endCalls(Peer);
+        _closeCalls(Peer);
     }
 
     private void WriteBatch(PeerConnection connection, FrameSlice slice)
     {
         try
         {
-            slice.Seal();
+            slice.WriteChecksums();
             connection.Stream.Write(slice.Unsent);
             Interlocked.Add(ref _sentBytes, slice.Length);
         }
@@ -347,7 +347,7 @@ internal sealed class PeerLink
             {
                 if (_isClosing)
                 {
-                    _connection?.EndSending();
+                    _connection?.ShutdownSend();
                     return false;
                 }
 

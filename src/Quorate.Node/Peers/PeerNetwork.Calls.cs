@@ -8,25 +8,25 @@ namespace Quorate.Node.Peers;
 // carry Raft messages, but either node may dial.
 internal sealed partial class PeerNetwork : ICallConnections
 {
-    private readonly List<OpenCall> _open = []; // Guarded by _gate.
-    private volatile Action<CallConnection>? _taker;
-    private volatile Action<CallConnection>? _bulkTaker;
+    private readonly List<OpenCall> _openCalls = []; // Guarded by _gate.
+    private volatile Action<CallConnection>? _callHandler;
+    private volatile Action<CallConnection>? _bulkHandler;
 
     public ICallConnections Bulk => new BulkConnections(this);
 
     public ImmutableArray<NodeId> Peers => [.. _links.Values.OrderBy(static link => !link.Counts.IsConnected).Select(static link => link.Peer)];
 
-    public Action<CallConnection>? Taker
+    public Action<CallConnection>? AcceptHandler
     {
-        set => _taker = value;
+        set => _callHandler = value;
     }
 
     public CallConnection? Connect(NodeId peer) => Connect(peer, PeerPurpose.Calls);
 
-    private Action<CallConnection>? TakerOf(PeerPurpose purpose) => purpose switch
+    private Action<CallConnection>? HandlerFor(PeerPurpose purpose) => purpose switch
     {
-        PeerPurpose.Calls => _taker,
-        PeerPurpose.Bulk => _bulkTaker,
+        PeerPurpose.Calls => _callHandler,
+        PeerPurpose.Bulk => _bulkHandler,
         _ => null,
     };
 
@@ -46,27 +46,27 @@ internal sealed partial class PeerNetwork : ICallConnections
     {
         lock (_gate)
         {
-            _open.RemoveAll(static one => one.Connection.Socket.SafeHandle.IsClosed);
-            if (call.IsDialed || _links.ContainsKey(call.Connection.Peer)) { _open.Add(call); }
+            _openCalls.RemoveAll(static open => open.Connection.Socket.SafeHandle.IsClosed);
+            if (call.IsDialed || _links.ContainsKey(call.Connection.Peer)) { _openCalls.Add(call); }
             else { call.Connection.Socket.Dispose(); } // The peer was removed a moment ago.
         }
     }
 
     // Shuts down the call connections that a peer has dialed. The readers on both sides see the end of the stream.
-    private void EndCallsOf(NodeId peer) => EndCalls(one => one.Connection.Peer == peer && !one.IsDialed);
+    private void CloseCallsFrom(NodeId peer) => CloseCalls(open => open.Connection.Peer == peer && !open.IsDialed);
 
     // A machine that loses power closes no connections. A link to a new run of the peer's process (a new incarnation)
     // proves that the connections of earlier runs are dead.
-    private void EndCallsOfEarlierRuns(NodeId peer, ulong incarnation) =>
-        EndCalls(one => one.Connection.Peer == peer && one.Incarnation != incarnation);
+    private void CloseStaleCalls(NodeId peer, ulong incarnation) =>
+        CloseCalls(open => open.Connection.Peer == peer && open.Incarnation != incarnation);
 
-    private void EndCalls(Predicate<OpenCall> which)
+    private void CloseCalls(Predicate<OpenCall> predicate)
     {
         CallConnection[] connections;
         lock (_gate)
         {
-            connections = [.. _open.FindAll(which).Select(static one => one.Connection)];
-            _open.RemoveAll(which);
+            connections = [.. _openCalls.FindAll(predicate).Select(static open => open.Connection)];
+            _openCalls.RemoveAll(predicate);
         }
 
         foreach (CallConnection connection in connections)
@@ -85,12 +85,12 @@ internal sealed partial class PeerNetwork : ICallConnections
         _dialing[connection] = 0;
         try
         {
-            Prepare(connection.Socket);
-            Platform.FailFast(connection.Socket, address.Host);
+            ConfigureSocket(connection.Socket);
+            Platform.DisableLoopbackSynRetries(connection.Socket, address.Host);
             connection.Socket.Connect(address.Host, address.Port);
             connection.Open(_options.Streams(connection.Socket, address));
             ulong incarnation = PeerHandshake.Dial(connection.Stream, connection.Reader, _self, address.Node, purpose);
-            if (incarnation == 0 || !connection.TryTransfer()) { return null; }
+            if (incarnation == 0 || !connection.TryReleaseOwnership()) { return null; }
             var call = new CallConnection(address.Node, connection.Socket, connection.Stream);
             Track(new(call, incarnation, IsDialed: true));
             return call;
@@ -111,9 +111,9 @@ internal sealed partial class PeerNetwork : ICallConnections
     {
         public ImmutableArray<NodeId> Peers => network.Peers;
 
-        public Action<CallConnection>? Taker
+        public Action<CallConnection>? AcceptHandler
         {
-            set => network._bulkTaker = value;
+            set => network._bulkHandler = value;
         }
 
         public CallConnection? Connect(NodeId peer) => network.Connect(peer, PeerPurpose.Bulk);

@@ -22,7 +22,7 @@ internal sealed partial class PeerNetwork : IDisposable
     private readonly LineLimiter _changeLimiter;
     private readonly ImmutableArray<Socket> _listeners;
     private readonly Lock _gate = new();
-    private readonly ConcurrentDictionary<PeerConnection, byte> _unidentified = [];
+    private readonly ConcurrentDictionary<PeerConnection, byte> _handshaking = [];
     private readonly ConcurrentDictionary<PeerConnection, byte> _dialing = [];
     private readonly List<Thread> _threads = [];
     private volatile ImmutableSortedDictionary<NodeId, PeerLink> _links = ImmutableSortedDictionary<NodeId, PeerLink>.Empty;
@@ -39,20 +39,20 @@ internal sealed partial class PeerNetwork : IDisposable
         _log = log;
         _limiter = new LineLimiter(options.LogInterval) { Clock = logClock ?? MemberClock.Real };
         _changeLimiter = new LineLimiter(options.LogInterval / 12) { Clock = _limiter.Clock };
-        _listeners = Listen([options.Listen, .. options.ListenToo.Where(address => !address.Equals(options.Listen)).Distinct()]);
-        Locals = [.. _listeners.Select(static listener => (IPEndPoint)listener.LocalEndPoint!)];
+        _listeners = Listen([options.Listen, .. options.AdditionalListen.Where(address => !address.Equals(options.Listen)).Distinct()]);
+        LocalEndPoints = [.. _listeners.Select(static listener => (IPEndPoint)listener.LocalEndPoint!)];
     }
 
     // The addresses of the listeners, with the actual port where port 0 was requested.
-    public ImmutableArray<IPEndPoint> Locals { get; }
+    public ImmutableArray<IPEndPoint> LocalEndPoints { get; }
 
-    public IPEndPoint Local => Locals[0];
+    public IPEndPoint LocalEndPoint => LocalEndPoints[0];
 
     public ImmutableSortedDictionary<NodeId, PeerLink> Links => _links;
 
     public void Start()
     {
-        foreach (Socket listener in _listeners) { Spawn("quorate-accept", () => AcceptAll(listener)); }
+        foreach (Socket listener in _listeners) { Spawn("quorate-accept", () => AcceptLoop(listener)); }
     }
 
     // Adds a peer, or changes the address of one.
@@ -69,7 +69,7 @@ internal sealed partial class PeerNetwork : IDisposable
                 return;
             }
 
-            link = new PeerLink(address, _options, _receiver, LinkChanged, EndCallsOf);
+            link = new PeerLink(address, _options, _receiver, LinkChanged, CloseCallsFrom);
             _links = _links.Add(address.Node, link);
         }
 
@@ -90,7 +90,7 @@ internal sealed partial class PeerNetwork : IDisposable
         }
 
         // Members trust the client identities that peers forward, so a removed peer must not forward any more requests.
-        EndCallsOf(peer);
+        CloseCallsFrom(peer);
         link.Abort();
     }
 
@@ -104,18 +104,18 @@ internal sealed partial class PeerNetwork : IDisposable
         }
         else if (_limiter.MayWrite($"peer-without-address {to.Value:x}", out long suppressed))
         {
-            _log.Write(LogSeverity.Warning, "peer-without-address", new("peer", Name(to)), new("suppressed", suppressed));
+            _log.Write(LogSeverity.Warning, "peer-without-address", new("peer", FormatId(to)), new("suppressed", suppressed));
         }
     }
 
     // Sends what is queued and closes, within the timeout.
     public void Close(TimeSpan timeout)
     {
-        long until = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
+        long deadline = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
         StopAccepting();
         foreach (PeerLink link in _links.Values) { link.BeginClose(); }
-        foreach (PeerLink link in _links.Values) { link.Join(TimeLeft(until)); }
-        Abort(until);
+        foreach (PeerLink link in _links.Values) { link.Join(TimeLeft(deadline)); }
+        Abort(deadline);
     }
 
     // Closes at once; queued frames are lost.
@@ -125,17 +125,17 @@ internal sealed partial class PeerNetwork : IDisposable
         Abort(Environment.TickCount64 + 1000);
     }
 
-    private void Abort(long until)
+    private void Abort(long deadline)
     {
         foreach (PeerLink link in _links.Values) { link.Abort(); }
-        foreach (PeerConnection connection in _unidentified.Keys.Concat(_dialing.Keys)) { connection.Close(); }
+        foreach (PeerConnection connection in _handshaking.Keys.Concat(_dialing.Keys)) { connection.Close(); }
         Thread[] threads;
         lock (_gate) { threads = [.. _threads]; }
-        foreach (Thread thread in threads) { thread.Join(TimeLeft(until)); }
+        foreach (Thread thread in threads) { thread.Join(TimeLeft(deadline)); }
     }
 
-    private static TimeSpan TimeLeft(long until) =>
-        TimeSpan.FromMilliseconds(Math.Max(1, until - Environment.TickCount64));
+    private static TimeSpan TimeLeft(long deadline) =>
+        TimeSpan.FromMilliseconds(Math.Max(1, deadline - Environment.TickCount64));
 
     private void StopAccepting()
     {
@@ -186,7 +186,7 @@ internal sealed partial class PeerNetwork : IDisposable
         }
     }
 
-    private void AcceptAll(Socket listener)
+    private void AcceptLoop(Socket listener)
     {
         while (!_isClosing)
         {
@@ -207,7 +207,7 @@ internal sealed partial class PeerNetwork : IDisposable
                 continue;
             }
 
-            if (_unidentified.Count >= _options.MaxUnidentified)
+            if (_handshaking.Count >= _options.MaxUnidentified)
             {
                 socket.Dispose();
                 LogLimited(
@@ -217,53 +217,53 @@ internal sealed partial class PeerNetwork : IDisposable
             }
 
             var connection = new PeerConnection(socket, _options.HandshakeTimeout);
-            _unidentified.TryAdd(connection, 0);
+            _handshaking.TryAdd(connection, 0);
             Spawn("quorate-peer-in", () => Serve(socket, connection));
             if (_isClosing) { connection.Close(); }
         }
     }
 
-    private Func<ReadOnlyMemory<byte>, byte[]>? AnswersFor(Stream caller) =>
-        _options is { Answer: { } anyone, AnswerMember: { } member }
+    private Func<ReadOnlyMemory<byte>, byte[]>? QuestionHandlerFor(Stream caller) =>
+        _options is { QuestionHandler: { } answerAnyone, MemberQuestionHandler: { } answerMember }
         && PeerTls.MayBeMember(caller, _links.Values.Select(static link => link.Address))
-            ? question => member(question) ?? anyone(question)
-            : _options.Answer;
+            ? question => answerMember(question) ?? answerAnyone(question)
+            : _options.QuestionHandler;
 
     private void Serve(Socket socket, PeerConnection connection)
     {
         PeerLink? link = null;
         try
         {
-            Prepare(socket);
-            connection.LearnRemote();
+            ConfigureSocket(socket);
+            connection.RecordRemoteAddress();
             connection.Open(_options.Streams(socket, dialed: null));
-            Action<CallConnection>? taker = null;
+            Action<CallConnection>? handler = null;
             PeerCaller? caller = PeerHandshake.Accept(
-                connection.Stream, connection.Reader, _self, _links.ContainsKey, AnswersFor(connection.Stream),
-                wanted => (taker = TakerOf(wanted)) is not null);
+                connection.Stream, connection.Reader, _self, _links.ContainsKey, QuestionHandlerFor(connection.Stream),
+                wanted => (handler = HandlerFor(wanted)) is not null);
             if (caller is not var (peer, purpose))
             {
-                connection.EndSending();
+                connection.ShutdownSend();
                 connection.Close();
                 return;
             }
 
             connection.Incarnation = peer.Incarnation;
-            if (purpose == PeerPurpose.Link) { connection.Establish(_options.IdleTimeout); }
+            if (purpose == PeerPurpose.Link) { connection.CompleteHandshake(_options.IdleTimeout); }
             if (!_links.TryGetValue(peer.Node, out link)) { throw new PeerRefusedException(PeerRefusal.UnknownNode, "removed"); }
-            if (PeerTls.FindHostMismatch(connection.Stream, link.Address) is { } objection)
+            if (PeerTls.FindHostMismatch(connection.Stream, link.Address) is { } mismatch)
             {
-                PeerHandshake.Refuse(connection.Stream, withMagic: false, PeerRefusal.Certificate, objection);
-                throw new PeerRefusedException(PeerRefusal.Certificate, objection);
+                PeerHandshake.Refuse(connection.Stream, withMagic: false, PeerRefusal.Certificate, mismatch);
+                throw new PeerRefusedException(PeerRefusal.Certificate, mismatch);
             }
 
             if (purpose != PeerPurpose.Link)
             {
                 link = null;
-                if (!connection.TryTransfer()) { return; }
+                if (!connection.TryReleaseOwnership()) { return; }
                 var call = new CallConnection(peer.Node, socket, connection.Stream);
                 Track(new(call, peer.Incarnation, IsDialed: false));
-                taker!(call);
+                handler!(call);
                 return;
             }
 
@@ -295,7 +295,7 @@ internal sealed partial class PeerNetwork : IDisposable
         }
         finally
         {
-            _unidentified.TryRemove(connection, out _);
+            _handshaking.TryRemove(connection, out _);
         }
 
         link?.ReadFrames(connection);
@@ -303,7 +303,7 @@ internal sealed partial class PeerNetwork : IDisposable
 
     private void DialUntilClosed(PeerLink link)
     {
-        TimeSpan pause = _options.MinReconnectDelay;
+        TimeSpan backoff = _options.MinReconnectDelay;
         PeerAddress known = link.Address;
         PeerAddress current = known;
         do
@@ -311,12 +311,12 @@ internal sealed partial class PeerNetwork : IDisposable
             long start = Environment.TickCount64;
             if (link.Address != known) { known = current = link.Address; }
             if (!_receiver.IsStalled && !DialOnce(link, current)) { current = current.Next ?? known; }
-            bool lasted = Environment.TickCount64 - start > 2 * _options.MaxReconnectDelay.TotalMilliseconds;
-            pause = lasted
+            bool wasStable = Environment.TickCount64 - start > 2 * _options.MaxReconnectDelay.TotalMilliseconds;
+            backoff = wasStable
                 ? _options.MinReconnectDelay
-                : TimeSpan.FromTicks(Math.Min(pause.Ticks * 2, _options.MaxReconnectDelay.Ticks));
+                : TimeSpan.FromTicks(Math.Min(backoff.Ticks * 2, _options.MaxReconnectDelay.Ticks));
         }
-        while (link.PauseBeforeDial(pause * (0.5 + (Random.Shared.NextDouble() / 2))));
+        while (link.PauseBeforeDial(backoff * (0.5 + (Random.Shared.NextDouble() / 2))));
     }
 
     // Dials the peer and, if that succeeds, reads until the connection ends. Returns false if the connection or its
@@ -329,13 +329,13 @@ internal sealed partial class PeerNetwork : IDisposable
             var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
             connection = new PeerConnection(socket, _options.HandshakeTimeout);
             _dialing[connection] = 0;
-            Prepare(socket);
-            Platform.FailFast(socket, address.Host);
+            ConfigureSocket(socket);
+            Platform.DisableLoopbackSynRetries(socket, address.Host);
             socket.Connect(address.Host, address.Port);
-            connection.LearnRemote();
+            connection.RecordRemoteAddress();
             connection.Open(_options.Streams(socket, address));
             connection.Incarnation = PeerHandshake.Dial(connection.Stream, connection.Reader, _self, link.Peer);
-            connection.Establish(_options.IdleTimeout);
+            connection.CompleteHandshake(_options.IdleTimeout);
             if (link.Attach(connection) is not null)
             {
                 connection.Close();
@@ -349,7 +349,7 @@ internal sealed partial class PeerNetwork : IDisposable
             if (!link.IsClosing)
             {
                 LogLimited(
-                    "peer-unreachable", Name(link.Peer), new("peer", Name(link.Peer)),
+                    "peer-unreachable", FormatId(link.Peer), new("peer", FormatId(link.Peer)),
                     new("address", address.HostAndPort), new("reason", reason));
             }
 
@@ -364,7 +364,7 @@ internal sealed partial class PeerNetwork : IDisposable
         return true;
     }
 
-    private static void Prepare(Socket socket)
+    private static void ConfigureSocket(Socket socket)
     {
         socket.NoDelay = true;
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
@@ -372,10 +372,10 @@ internal sealed partial class PeerNetwork : IDisposable
 
     private void LinkChanged(PeerLink link, PeerConnection connection, string? reason)
     {
-        if (reason is null) { EndCallsOfEarlierRuns(link.Peer, connection.Incarnation); }
+        if (reason is null) { CloseStaleCalls(link.Peer, connection.Incarnation); }
         string name = reason is null ? "peer-connected" : "peer-disconnected";
         LogLimited(
-            name, Name(link.Peer), new("peer", Name(link.Peer)), new("remote", connection.Remote), new("reason", reason ?? "-"));
+            name, FormatId(link.Peer), new("peer", FormatId(link.Peer)), new("remote", connection.Remote), new("reason", reason ?? "-"));
     }
 
     private void LogLimited(string name, string subject, params ReadOnlySpan<LogField> fields)
@@ -388,5 +388,5 @@ internal sealed partial class PeerNetwork : IDisposable
             [.. fields, .. suppressed > 0 ? [new LogField("suppressed", suppressed)] : Array.Empty<LogField>()]);
     }
 
-    private static string Name(NodeId node) => node.Value.ToString("x", System.Globalization.CultureInfo.InvariantCulture);
+    private static string FormatId(NodeId node) => node.Value.ToString("x", System.Globalization.CultureInfo.InvariantCulture);
 }

@@ -45,7 +45,7 @@ public sealed record PeerOptions
     public required IPEndPoint Listen { get; init; }
 
     /// <summary>Further addresses to listen on. Default: none.</summary>
-    public ImmutableArray<IPEndPoint> ListenToo { get; init; } = [];
+    public ImmutableArray<IPEndPoint> AdditionalListen { get; init; } = [];
 
     /// <summary>
     /// The maximum size of a frame. Default: 64 MiB, which is more than a node sends and still safe to allocate.
@@ -63,7 +63,7 @@ public sealed record PeerOptions
     /// Small frames may exceed it by a sixteenth, and a single frame of any size is accepted if nothing waits. Default:
     /// 1/32 of the memory, from 64 MiB to 256 MiB.
     /// </summary>
-    public int ReceiveQueueBytes { get; init; } = ServerMemory.ForPeerFrames;
+    public int ReceiveQueueBytes { get; init; } = ServerMemory.PeerFrameBudget;
 
     /// <summary>
     /// The time limit for connecting and the handshake. Default: 2 s, for two round trips and a lost packet.
@@ -100,13 +100,13 @@ public sealed record PeerOptions
     /// (<see cref="PeerInquiry"/>). It must be thread-safe, and return at most <see cref="MaxAnswerBytes"/>. Default:
     /// null, which refuses questions.
     /// </summary>
-    public Func<ReadOnlyMemory<byte>, byte[]>? Answer { get; init; }
+    public Func<ReadOnlyMemory<byte>, byte[]>? QuestionHandler { get; init; }
 
     /// <summary>
     /// Answers the questions that only members may ask, and returns null for all others. It is not called for a caller
     /// whose TLS certificate matches no member's host. Default: null, there are no such questions.
     /// </summary>
-    public Func<ReadOnlyMemory<byte>, byte[]?>? AnswerMember { get; init; }
+    public Func<ReadOnlyMemory<byte>, byte[]?>? MemberQuestionHandler { get; init; }
 
     /// <summary>The maximum size of an answer. The names and addresses of all members fit easily.</summary>
     public const int MaxAnswerBytes = 256 * 1024;

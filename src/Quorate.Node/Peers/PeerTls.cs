@@ -28,19 +28,20 @@ public static class PeerTls
 
     /// <summary>Returns a node's stream factory.</summary>
     /// <param name="certificates">The node's certificates.</param>
-    /// <param name="listens">
+    /// <param name="listensWithTls">
     /// True if the node accepts peers with TLS, because its own peer URL is https. Each peer's address decides whether
     /// it is dialed with TLS.
     /// </param>
-    public static PeerStreamFactory Streams(CertificateReloader certificates, bool listens) => (socket, dialed) =>
+    public static PeerStreamFactory Streams(
+        CertificateReloader certificates, bool listensWithTls) => (socket, dialed) =>
         dialed is { IsTls: true } ? Dial(socket, dialed, certificates)
-        : dialed is null && listens ? Accept(socket, certificates)
+        : dialed is null && listensWithTls ? Accept(socket, certificates)
         : new NetworkStream(socket, ownsSocket: true);
 
     // Returns the reason why a dialer cannot be the member that it claims to be, or null. A dialer that was not asked
     // for a certificate is trusted, as on a plaintext link.
     internal static string? FindHostMismatch(Stream stream, PeerAddress member) =>
-        stream is SslStream { RemoteCertificate: X509Certificate2 certificate } && !member.All.Any(address => TlsMaterial.IsFor(certificate, address.Host))
+        stream is SslStream { RemoteCertificate: X509Certificate2 certificate } && !member.All.Any(address => TlsMaterial.MatchesHost(certificate, address.Host))
             ? $"the certificate '{certificate.Subject}' is for {TlsMaterial.HostsOf(certificate)}, not for "
                 + $"{string.Join(" or ", member.All.Select(static a => a.Host))}, the address of {member.Node}"
             : null;
@@ -52,41 +53,42 @@ public static class PeerTls
 
     private static SslStream Dial(Socket socket, PeerAddress peer, CertificateReloader certificates)
     {
-        TlsObjection? objection = null;
+        TlsRejection? rejection = null;
         var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
         try
         {
             stream.AuthenticateAsClient(
-                certificates.ForClient(peer.Host, o => objection = o, Tracker(socket, certificates)));
+                certificates.ForClient(peer.Host, o => rejection = o, RevocationTracker(socket, certificates)));
             return stream;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             stream.Dispose();
-            throw Failure(objection, e, "the peer aborted the TLS handshake; check its log, and that it uses TLS");
+            throw WrapFailure(rejection, e, "the peer aborted the TLS handshake; check its log, and that it uses TLS");
         }
     }
 
     private static SslStream Accept(Socket socket, CertificateReloader certificates)
     {
-        RefusePlain(socket);
-        TlsObjection? objection = null;
+        RefusePlaintext(socket);
+        TlsRejection? rejection = null;
         var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
         try
         {
-            stream.AuthenticateAsServer(certificates.ForServer(o => objection = o, Tracker(socket, certificates)));
+            stream.AuthenticateAsServer(
+                certificates.ForServer(o => rejection = o, RevocationTracker(socket, certificates)));
             return stream;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             stream.Dispose();
-            throw Failure(objection, e, "the connecting peer aborted the TLS handshake; check its log");
+            throw WrapFailure(rejection, e, "the connecting peer aborted the TLS handshake; check its log");
         }
     }
 
     // Registers the connection, so that it is shut down if its certificate is revoked. That wakes the owner of the
     // socket, which then closes it.
-    private static Action<RemoteChain> Tracker(Socket socket, CertificateReloader certificates) =>
+    private static Action<RemoteChain> RevocationTracker(Socket socket, CertificateReloader certificates) =>
         chain => certificates.Track(chain, () => socket.SafeHandle.IsClosed, () =>
         {
             try
@@ -101,7 +103,7 @@ public static class PeerTls
 
     // A node that connects without TLS gets a refusal in plaintext. Its operator would otherwise see only a broken
     // connection.
-    private static void RefusePlain(Socket socket)
+    private static void RefusePlaintext(Socket socket)
     {
         Span<byte> start = stackalloc byte[4];
         if (Peek(socket, start) == 0)
@@ -111,7 +113,7 @@ public static class PeerTls
 
         if (start[0] == HandshakeRecord) { return; }
         while (Peek(socket, start) is > 0 and < 4) { Thread.Sleep(1); } // The handshake's deadline ends this loop.
-        if (!PeerHandshake.IsPlain(start))
+        if (!PeerHandshake.IsPlaintext(start))
         {
             throw new PeerTlsException("not-tls", "this port requires TLS, but the received data is not TLS");
         }
@@ -136,12 +138,12 @@ public static class PeerTls
     private static int Peek(Socket socket, Span<byte> into) => socket.Receive(into, SocketFlags.Peek);
 
     // Wraps any exception from the TLS library, because remote input may end the connection but never the node.
-    private static PeerTlsException Failure(TlsObjection? objection, Exception e, string otherwise)
+    private static PeerTlsException WrapFailure(TlsRejection? rejection, Exception e, string fallbackMessage)
     {
-        if (objection is var (kind, text)) { return new PeerTlsException(kind, text, e); }
+        if (rejection is var (kind, text)) { return new PeerTlsException(kind, text, e); }
         Exception cause = e.GetBaseException();
         return cause is AuthenticationException || cause.Message.Contains("alert", StringComparison.Ordinal) || cause.Message.Contains("SSL", StringComparison.Ordinal)
             ? new PeerTlsException("tls-handshake", $"TLS: {cause.Message}", e)
-            : new PeerTlsException("tls-handshake", otherwise, e);
+            : new PeerTlsException("tls-handshake", fallbackMessage, e);
     }
 }

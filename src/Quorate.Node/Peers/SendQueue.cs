@@ -9,7 +9,7 @@ internal readonly record struct FrameSlice(ByteWriter Frames, int Start, int End
 
     public ReadOnlySpan<byte> Unsent => Frames.Written[(Start + Sent)..End];
 
-    public void Seal() => LinkFrame.Seal(Frames, Start, End);
+    public void WriteChecksums() => LinkFrame.WriteChecksums(Frames, Start, End);
 }
 
 /*
@@ -25,14 +25,14 @@ internal sealed class SendQueue(long maxLaneBytes)
     public const int SliceBytes = 256 * 1024;
 
     // After this many system bytes in a row, one bulk slice follows, so that the system lane cannot starve the other.
-    public const int SystemRunBytes = 4 * SliceBytes;
+    public const int MaxSystemStreakBytes = 4 * SliceBytes;
 
     private readonly Lane _system = new();
     private readonly Lane _bulk = new();
     // The socket has accepted the first _partlySentBytes of this lane's first frame, so that frame must go next.
     private Lane? _partlySent;
     private int _partlySentBytes;
-    private long _systemRun;
+    private long _systemStreak;
 
     // Includes the slice that is being written.
     public long Bytes => _system.Bytes + _bulk.Bytes;
@@ -43,24 +43,24 @@ internal sealed class SendQueue(long maxLaneBytes)
     {
         Lane lane = isSystem ? _system : _bulk;
         if (lane.Bytes + payload.Length + LinkFrame.HeaderBytes > maxLaneBytes) { return false; }
-        LinkFrame.Append(lane.Filling, kind, payload);
+        LinkFrame.Append(lane.Incoming, kind, payload);
         return true;
     }
 
     // Computes the checksums of the only queued frame, for a sender that writes it itself and then calls MarkSent.
-    public ReadOnlySpan<byte> SealOnlyFrame()
+    public ReadOnlySpan<byte> ChecksumOnlyFrame()
     {
         _partlySent = _system.HasFrames ? _system : _bulk;
-        Invariant.Holds(Bytes == LinkFrame.BytesOf(_partlySent.Filling.Written), $"{Bytes} bytes wait, not one frame");
-        LinkFrame.Seal(_partlySent.Filling);
-        return _partlySent.Filling.Written;
+        Invariant.Holds(Bytes == LinkFrame.BytesOf(_partlySent.Incoming.Written), $"{Bytes} bytes wait, not one frame");
+        LinkFrame.WriteChecksums(_partlySent.Incoming);
+        return _partlySent.Incoming.Written;
     }
 
     // Returns true if the socket took the whole frame. Otherwise the next slice begins with the rest of it.
-    public bool NoteSent(int bytes)
+    public bool MarkSent(int bytes)
     {
         _partlySentBytes = bytes;
-        if (bytes < _partlySent!.Filling.Length) { return false; }
+        if (bytes < _partlySent!.Incoming.Length) { return false; }
         Drop();
         return true;
     }
@@ -68,12 +68,12 @@ internal sealed class SendQueue(long maxLaneBytes)
     // Returns the next frames to write. HasFrames must be true. The slice is valid until EndWrite.
     public FrameSlice Take()
     {
-        bool isBulkDue = _bulk.HasFrames && (!_system.HasFrames || _systemRun >= SystemRunBytes);
+        bool isBulkDue = _bulk.HasFrames && (!_system.HasFrames || _systemStreak >= MaxSystemStreakBytes);
         Lane lane = _partlySent ?? (isBulkDue ? _bulk : _system);
         FrameSlice slice = lane.Take() with { Sent = _partlySentBytes };
         Invariant.Holds(slice.Sent < slice.Length, $"{slice.Sent} bytes are sent of a slice of {slice.Length}");
         (_partlySent, _partlySentBytes) = (null, 0);
-        _systemRun = lane == _system && _bulk.HasFrames ? _systemRun + slice.Length : 0;
+        _systemStreak = lane == _system && _bulk.HasFrames ? _systemStreak + slice.Length : 0;
         return slice;
     }
 
@@ -89,29 +89,29 @@ internal sealed class SendQueue(long maxLaneBytes)
     {
         _system.Drop();
         _bulk.Drop();
-        (_partlySent, _partlySentBytes, _systemRun) = (null, 0, 0);
+        (_partlySent, _partlySentBytes, _systemStreak) = (null, 0, 0);
     }
 
     // Senders append to one buffer while the writer works through the other.
     private sealed class Lane
     {
-        private const int FirstBufferBytes = 16 * 1024;
-        private const int KeptBufferBytes = 4 * 1024 * 1024;
+        private const int InitialBufferBytes = 16 * 1024;
+        private const int MaxRetainedBytes = 4 * 1024 * 1024;
 
-        private ByteWriter _writing = new(FirstBufferBytes);
+        private ByteWriter _writing = new(InitialBufferBytes);
         // The bytes of _writing that were taken or dropped. It is always a frame boundary within that buffer.
         private int _taken;
 
-        public ByteWriter Filling { get; private set; } = new(FirstBufferBytes);
+        public ByteWriter Incoming { get; private set; } = new(InitialBufferBytes);
 
         // The limit bounds memory, so a buffer counts until all of it is written.
-        public long Bytes => (long)Filling.Length + _writing.Length;
+        public long Bytes => (long)Incoming.Length + _writing.Length;
 
-        public bool HasFrames => Filling.Length > 0 || _taken < _writing.Length;
+        public bool HasFrames => Incoming.Length > 0 || _taken < _writing.Length;
 
         public FrameSlice Take()
         {
-            if (_writing.Length == 0) { (Filling, _writing) = (_writing, Filling); }
+            if (_writing.Length == 0) { (Incoming, _writing) = (_writing, Incoming); }
             int start = _taken;
             while (_taken < _writing.Length && _taken - start < SliceBytes)
             {
@@ -126,14 +126,14 @@ internal sealed class SendQueue(long maxLaneBytes)
             if (_taken < _writing.Length) { return; }
 
             // A buffer that a burst has enlarged is released.
-            if (_writing.Length > KeptBufferBytes) { _writing = new(FirstBufferBytes); }
+            if (_writing.Length > MaxRetainedBytes) { _writing = new(InitialBufferBytes); }
             _writing.Clear();
             _taken = 0;
         }
 
         public void Drop()
         {
-            Filling.Clear();
+            Incoming.Clear();
             _taken = _writing.Length;
         }
     }

@@ -11,46 +11,46 @@ internal static partial class SocketCalls
 {
     public const uint Readable = 0x1; // EPOLLIN.
     public const uint Writable = 0x4; // EPOLLOUT.
-    public const uint Ended = 0x2000; // EPOLLRDHUP: the other side has stopped sending.
-    public const uint Broken = 0x8 | 0x10; // EPOLLERR | EPOLLHUP: reported even if not requested.
-    public const uint Changes = 1u << 31; // EPOLLET: edge-triggered, so each arrival is reported once.
+    public const uint PeerClosed = 0x2000; // EPOLLRDHUP: the other side has stopped sending.
+    public const uint ErrorOrHangUp = 0x8 | 0x10; // EPOLLERR | EPOLLHUP: reported even if not requested.
+    public const uint EdgeTriggered = 1u << 31; // EPOLLET: edge-triggered, so each arrival is reported once.
 
     public const int Interrupted = Libc.Interrupted;
     public const int WouldBlock = 11; // EAGAIN.
 
-    private const int Add = 1;
-    private const int Change = 3;
-    private const int DoNotWait = 0x40 | 0x4000; // MSG_DONTWAIT | MSG_NOSIGNAL.
-    private const int More = 0x8000; // MSG_MORE.
+    private const int ControlAdd = 1;
+    private const int ControlModify = 3;
+    private const int NonBlockingFlags = 0x40 | 0x4000; // MSG_DONTWAIT | MSG_NOSIGNAL.
+    private const int MoreFlag = 0x8000; // MSG_MORE.
     private const int CloseOnExec = 0x80000;
 
     // In struct epoll_event the 64 bits of data follow 32 bits of events, with a gap except on x86-64.
-    private static readonly int DataAt = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 1 : 2;
+    private static readonly int DataOffset = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 1 : 2;
 
     /// <exception cref="IOException">The system is out of file descriptors or memory.</exception>
-    public static SafeFileHandle NewPoll() => Checked(EpollCreate(CloseOnExec), "epoll_create1");
+    public static SafeFileHandle NewEpoll() => Checked(EpollCreate(CloseOnExec), "epoll_create1");
 
     // Returns an eventfd that is always readable.
-    public static SafeFileHandle NewSignal() => Checked(EventFd(1, CloseOnExec), "eventfd");
+    public static SafeFileHandle NewEventFd() => Checked(EventFd(1, CloseOnExec), "eventfd");
 
     /// <exception cref="IOException">The kernel refused the registration, as when it is out of memory.</exception>
-    public static void AddTo(SafeFileHandle poll, SafeHandle subject, uint events, long data)
+    public static void Register(SafeFileHandle poll, SafeHandle subject, uint events, long data)
     {
-        if (Control(poll, Add, subject, events, data) != 0) { throw Failure("epoll_ctl"); }
+        if (Control(poll, ControlAdd, subject, events, data) != 0) { throw Failure("epoll_ctl"); }
     }
 
     // Rearms a registration, so that its current readiness is reported again.
-    public static void Repeat(SafeFileHandle poll, SafeHandle subject, uint events, long data) => _ = Control(poll, Change, subject, events, data);
+    public static void Rearm(SafeFileHandle poll, SafeHandle subject, uint events, long data) => _ = Control(poll, ControlModify, subject, events, data);
 
     // Waits for events, and returns as many as fit into `found`. Returns 0 if a signal interrupted the wait.
-    public static int Next(SafeFileHandle poll, Span<(uint Events, long Data)> found)
+    public static int WaitForEvents(SafeFileHandle poll, Span<(uint Events, long Data)> ready)
     {
-        Span<uint> items = stackalloc uint[4 * found.Length];
-        int count = Math.Max(0, EpollWait(poll, items, found.Length, -1));
+        Span<uint> items = stackalloc uint[4 * ready.Length];
+        int count = Math.Max(0, EpollWait(poll, items, ready.Length, -1));
         for (int i = 0; i < count; i++)
         {
-            ReadOnlySpan<uint> item = items[((DataAt + 2) * i)..];
-            found[i] = (item[0], item[DataAt] | ((long)item[DataAt + 1] << 32));
+            ReadOnlySpan<uint> item = items[((DataOffset + 2) * i)..];
+            ready[i] = (item[0], item[DataOffset] | ((long)item[DataOffset + 1] << 32));
         }
 
         return count;
@@ -59,7 +59,7 @@ internal static partial class SocketCalls
     // Returns the number of bytes received, 0 at the end of the stream, or the negated errno.
     public static int Receive(SafeSocketHandle socket, Span<byte> to)
     {
-        nint received = Receive(socket, to, to.Length, DoNotWait);
+        nint received = Receive(socket, to, to.Length, NonBlockingFlags);
         return received >= 0 ? (int)received : -Marshal.GetLastPInvokeError();
     }
 
@@ -67,7 +67,7 @@ internal static partial class SocketCalls
     // fill a packet.
     public static int Send(SafeSocketHandle socket, ReadOnlySpan<byte> bytes, bool moreFollows)
     {
-        nint sent = Send(socket, bytes, bytes.Length, moreFollows ? DoNotWait | More : DoNotWait);
+        nint sent = Send(socket, bytes, bytes.Length, moreFollows ? NonBlockingFlags | MoreFlag : NonBlockingFlags);
         return sent >= 0 ? (int)sent : -Marshal.GetLastPInvokeError();
     }
 
@@ -75,8 +75,8 @@ internal static partial class SocketCalls
     {
         Span<uint> item = stackalloc uint[4];
         item[0] = events;
-        item[DataAt] = (uint)data;
-        item[DataAt + 1] = (uint)(data >> 32);
+        item[DataOffset] = (uint)data;
+        item[DataOffset + 1] = (uint)(data >> 32);
         return EpollControl(poll, operation, subject, item);
     }
 

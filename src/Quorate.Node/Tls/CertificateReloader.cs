@@ -18,20 +18,20 @@ namespace Quorate.Node.Tls;
 public sealed class CertificateReloader
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan SoonExpired = TimeSpan.FromDays(7);
+    private static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(7);
 
     private readonly Lock _gate = new();
-    private readonly string _name;
+    private readonly string _side;
     private readonly INodeLog _log;
     private readonly TimeProvider _clock;
-    private readonly Dictionary<string, (DateTimeOffset NotAfter, double Days)> _warned = [];
+    private readonly Dictionary<string, (DateTimeOffset NotAfter, double Days)> _lastWarnings = [];
     private readonly ConcurrentDictionary<RemoteChain, (Func<bool> IsClosed, Action Close)> _connections = [];
     private volatile TlsMaterial _material;
     private long _lastCheck;
 
     // Identifies the unusable state of the files at the last check, so that it is logged once. Empty if they were
     // usable.
-    private string _refused = "";
+    private string _unusableState = "";
 
     /// <summary>Reads the files.</summary>
     /// <param name="options">The files and the TLS settings.</param>
@@ -42,7 +42,7 @@ public sealed class CertificateReloader
     public CertificateReloader(TlsIdentity options, string name, INodeLog log, TimeProvider? clock = null)
     {
         Options = options;
-        _name = name;
+        _side = name;
         _log = log;
         _clock = clock ?? MemberClock.Real;
         _material = TlsMaterial.Load(options);
@@ -52,7 +52,7 @@ public sealed class CertificateReloader
 
     /// <summary>Checks that the files are usable, without keeping their contents.</summary>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
-    public static void Try(TlsIdentity options) => TlsMaterial.Load(options);
+    public static void ValidateFiles(TlsIdentity options) => TlsMaterial.Load(options);
 
     /// <summary>The files and the TLS settings.</summary>
     public TlsIdentity Options { get; }
@@ -60,22 +60,23 @@ public sealed class CertificateReloader
     /// <summary>
     /// Returns the options for accepting a connection, from the current files. They have no application protocols.
     /// </summary>
-    /// <param name="refused">
+    /// <param name="onRejected">
     /// Gets the reason if the client's certificate is rejected, which fails the handshake.
     /// </param>
-    /// <param name="accepted">Gets the other side's chain, if there is a revocation list.</param>
+    /// <param name="onAccepted">Gets the other side's chain, if there is a revocation list.</param>
     public SslServerAuthenticationOptions ForServer(
-        Action<TlsObjection> refused, Action<RemoteChain>? accepted = null) => Current().ForServer(refused, accepted);
+        Action<TlsRejection> onRejected, Action<RemoteChain>? onAccepted = null) =>
+            Current().ForServer(onRejected, onAccepted);
 
     /// <summary>Returns the options for connecting to a server, from the current files.</summary>
     /// <param name="host">The server's host name or IP address.</param>
-    /// <param name="refused">
+    /// <param name="onRejected">
     /// Gets the reason if the server's certificate is rejected, which fails the handshake.
     /// </param>
-    /// <param name="accepted">Gets the other side's chain, if there is a revocation list.</param>
+    /// <param name="onAccepted">Gets the other side's chain, if there is a revocation list.</param>
     public SslClientAuthenticationOptions ForClient(
-        string host, Action<TlsObjection> refused, Action<RemoteChain>? accepted = null) =>
-        Current().ForClient(host, refused, accepted);
+        string host, Action<TlsRejection> onRejected, Action<RemoteChain>? onAccepted = null) =>
+        Current().ForClient(host, onRejected, onAccepted);
 
     /// <summary>Registers a connection for <see cref="CloseRevoked"/>, which forgets it once it is closed.</summary>
     public void Track(RemoteChain chain, Func<bool> isClosed, Action close) => _connections[chain] = (isClosed, close);
@@ -89,12 +90,12 @@ public sealed class CertificateReloader
     {
         if (Options.RevocationFile is null) { return; }
         lock (_gate) { ReloadIfChanged(); }
-        RevocationList list = _material.Revoked!;
+        RevocationList list = _material.Revocations!;
         List<string> subjects = [];
         foreach ((RemoteChain chain, (Func<bool> isClosed, Action close)) in _connections)
         {
             if (isClosed()) { _connections.TryRemove(chain, out _); }
-            else if (chain.Passed == list || !list.HasAny(chain)) { chain.Passed = list; }
+            else if (chain.LastCheckedList == list || !list.IsAnyRevoked(chain)) { chain.LastCheckedList = list; }
             else
             {
                 _connections.TryRemove(chain, out _);
@@ -106,33 +107,33 @@ public sealed class CertificateReloader
         foreach ((string subject, int count) in subjects.CountBy(static subject => subject))
         {
             _log.Write(
-                LogSeverity.Warning, "certificate-revoked", new("side", _name), new("subject", subject),
+                LogSeverity.Warning, "certificate-revoked", new("side", _side), new("subject", subject),
                 new("closed-connections", count));
         }
     }
 
     /// <summary>True if the files were unusable at the last check, so that a restart would fail.</summary>
-    public bool HasUnusableFiles => Volatile.Read(ref _refused).Length > 0;
+    public bool HasUnusableFiles => Volatile.Read(ref _unusableState).Length > 0;
 
     /// <summary>Returns the validity periods of the certificates in the current files.</summary>
-    public IEnumerable<CertificateValidity> Validities() => Current().Validities(_name);
+    public IEnumerable<CertificateValidity> Validities() => Current().Validities(_side);
 
     /// <summary>Logs each certificate that expires soon or has expired, at once and then daily.</summary>
     /// <remarks>Call it periodically, from one thread at a time.</remarks>
     public void WarnOfExpiry()
     {
         DateTimeOffset now = _clock.GetUtcNow();
-        foreach (CertificateValidity one in Validities().Where(one => one.ExpiresSoon(now)))
+        foreach (CertificateValidity validity in Validities().Where(validity => validity.ExpiresSoon(now)))
         {
-            bool isExpired = one.NotAfter <= now;
-            var warning = (one.NotAfter, Days: Math.Ceiling((one.NotAfter - now).TotalDays));
-            if (_warned.GetValueOrDefault(one.Role) == warning) { continue; }
-            _warned[one.Role] = warning;
+            bool isExpired = validity.NotAfter <= now;
+            var warning = (validity.NotAfter, Days: Math.Ceiling((validity.NotAfter - now).TotalDays));
+            if (_lastWarnings.GetValueOrDefault(validity.Role) == warning) { continue; }
+            _lastWarnings[validity.Role] = warning;
             _log.Write(
                 isExpired ? LogSeverity.Error : LogSeverity.Warning,
-                isExpired ? "certificate-expired" : "certificate-expires-soon", new("side", _name),
-                new("file", one.File), new("subject", one.Certificate.Subject),
-                new("valid-to", Text(one.Certificate.NotAfter)),
+                isExpired ? "certificate-expired" : "certificate-expires-soon", new("side", _side),
+                new("file", validity.File), new("subject", validity.Certificate.Subject),
+                new("valid-to", FormatTime(validity.Certificate.NotAfter)),
                 new("message", "replace the file; the server loads it without a restart"));
         }
     }
@@ -164,23 +165,23 @@ public sealed class CertificateReloader
             TlsContents contents = TlsContents.Read(Options);
             if (contents.Digest == _material.Digest)
             {
-                _refused = "";
+                _unusableState = "";
                 return;
             }
 
             state = contents.Digest;
-            if (state == _refused) { return; }
+            if (state == _unusableState) { return; }
             _material = TlsMaterial.Parse(Options, contents);
-            _refused = "";
+            _unusableState = "";
             LogLoaded("certificate-reloaded", _material);
         }
         catch (TlsFileException e)
         {
             if (state.Length == 0) { state = e.Message; } // A file could not be read, so there is no digest.
-            if (state == _refused) { return; }
-            _refused = state;
+            if (state == _unusableState) { return; }
+            _unusableState = state;
             _log.Write(
-                LogSeverity.Error, "certificate-not-reloaded", new("side", _name), new("reason", e.Message),
+                LogSeverity.Error, "certificate-not-reloaded", new("side", _side), new("reason", e.Message),
                 new("message", "the previous certificates stay in use"));
         }
     }
@@ -190,19 +191,20 @@ public sealed class CertificateReloader
         LogLoaded(name, Options.CertificateFile, material.Context.TargetCertificate);
         if (Options.CallerCertificateFile is { } caller)
         {
-            LogLoaded(name, caller, material.CallerContext.TargetCertificate);
+            LogLoaded(name, caller, material.ClientContext.TargetCertificate);
         }
     }
 
     private void LogLoaded(string name, string file, X509Certificate2 certificate)
     {
         DateTimeOffset expires = certificate.NotAfter.ToUniversalTime();
-        bool isValid = certificate.NotBefore.ToUniversalTime() <= _clock.GetUtcNow() && _clock.GetUtcNow() + SoonExpired < expires;
+        bool isValid = certificate.NotBefore.ToUniversalTime() <= _clock.GetUtcNow() && _clock.GetUtcNow() + ExpiryWarningPeriod < expires;
         _log.Write(
-            isValid ? LogSeverity.Info : LogSeverity.Warning, name, new("side", _name), new("file", file),
+            isValid ? LogSeverity.Info : LogSeverity.Warning, name, new("side", _side), new("file", file),
             new("subject", certificate.Subject), new("hosts", TlsMaterial.HostsOf(certificate)),
-            new("valid-from", Text(certificate.NotBefore)), new("valid-to", Text(certificate.NotAfter)));
+            new("valid-from", FormatTime(certificate.NotBefore)), new("valid-to", FormatTime(certificate.NotAfter)));
     }
 
-    private static string Text(DateTime time) => time.ToUniversalTime().ToString("u", CultureInfo.InvariantCulture);
+    private static string FormatTime(
+        DateTime time) => time.ToUniversalTime().ToString("u", CultureInfo.InvariantCulture);
 }

@@ -9,7 +9,7 @@ namespace Quorate.Node.Tls;
 /// <param name="Certificate">The certificate. For a chain, it is the one that expires first.</param>
 public sealed record CertificateValidity(string Side, string Role, string File, X509Certificate2 Certificate)
 {
-    private static readonly TimeSpan MaxNotice = TimeSpan.FromDays(14);
+    private static readonly TimeSpan MaxWarningPeriod = TimeSpan.FromDays(14);
 
     /// <summary>When it became valid.</summary>
     public DateTimeOffset NotBefore => Certificate.NotBefore.ToUniversalTime();
@@ -22,5 +22,5 @@ public sealed record CertificateValidity(string Side, string Role, string File, 
     /// certificate earlier than that. The alert rule has the same condition.
     /// </summary>
     public bool ExpiresSoon(DateTimeOffset now) =>
-        NotAfter - now < MaxNotice && NotAfter - now < (NotAfter - NotBefore) / 5;
+        NotAfter - now < MaxWarningPeriod && NotAfter - now < (NotAfter - NotBefore) / 5;
 }

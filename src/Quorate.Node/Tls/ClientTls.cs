@@ -17,7 +17,11 @@ public static class ClientTls
     public static SslClientAuthenticationOptions Options(string? authorityFile, string? certificateFile, string? keyFile, bool skipsVerification)
     {
         var options = new SslClientAuthenticationOptions();
-        if (authorityFile is not null) { TrustPath.Demand(options, TlsFiles.ReadAuthorities(authorityFile)); }
+        if (authorityFile is not null)
+        {
+            TrustPath.RequireTrustedServer(options, TlsFiles.ReadAuthorities(authorityFile));
+        }
+
         if (certificateFile is not null && keyFile is not null)
         {
             (X509Certificate2 certificate, X509Certificate2Collection intermediates) = TlsFiles.ReadPair(certificateFile, keyFile);

@@ -17,5 +17,5 @@ public sealed class RemoteChain
     internal (string Issuer, BigInteger Serial)[] Entries { get; }
 
     // The last revocation list that contained none of the entries.
-    internal RevocationList? Passed { get; set; }
+    internal RevocationList? LastCheckedList { get; set; }
 }

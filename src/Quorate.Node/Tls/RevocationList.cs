@@ -43,10 +43,10 @@ internal sealed class RevocationList
     }
 
     /// <summary>True if the certificate is on the list of its issuer.</summary>
-    public bool Has(X509Certificate2 certificate) => _revoked.Contains(EntryOf(certificate));
+    public bool IsRevoked(X509Certificate2 certificate) => _revoked.Contains(EntryOf(certificate));
 
     /// <summary>True if any certificate of the chain is revoked.</summary>
-    public bool HasAny(RemoteChain chain) => _revoked.Overlaps(chain.Entries);
+    public bool IsAnyRevoked(RemoteChain chain) => _revoked.Overlaps(chain.Entries);
 
     /// <summary>Returns what identifies a certificate in a list.</summary>
     public static (string Issuer, BigInteger Serial) EntryOf(X509Certificate2 certificate) => (

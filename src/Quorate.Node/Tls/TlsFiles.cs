@@ -48,7 +48,7 @@ public static class TlsFiles
     internal static (X509Certificate2 Certificate, X509Certificate2Collection Intermediates) ParsePair(TlsContent certificate, TlsContent key)
     {
         X509Certificate2Collection all = ParseCertificates(certificate);
-        string keyText = SavedText.ToPem(key.Bytes);
+        string keyText = TextFileDecoder.ToPem(key.Bytes);
         if (!keyText.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
         {
             throw new TlsFileException(key.File, key.Path, "has no private key in PEM");
@@ -63,7 +63,7 @@ public static class TlsFiles
 
         try
         {
-            X509Certificate2 pair = X509Certificate2.CreateFromPem(SavedText.ToPem(certificate.Bytes), keyText);
+            X509Certificate2 pair = X509Certificate2.CreateFromPem(TextFileDecoder.ToPem(certificate.Bytes), keyText);
             all.RemoveAt(0);
             return (Platform.ForTls(pair), all);
         }
@@ -78,7 +78,7 @@ public static class TlsFiles
         var all = new X509Certificate2Collection();
         try
         {
-            all.ImportFromPem(SavedText.ToPem(content.Bytes));
+            all.ImportFromPem(TextFileDecoder.ToPem(content.Bytes));
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {

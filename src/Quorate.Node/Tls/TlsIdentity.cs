@@ -42,7 +42,7 @@ public sealed record TlsIdentity
     /// True if a client certificate's common name is used as the user name. It needs
     /// <see cref="RequiresClientCertificate"/>.
     /// </summary>
-    public bool NamesUsers { get; init; }
+    public bool UsesCommonNameAsUser { get; init; }
 
     /// <summary>
     /// True if a server's certificate is not verified. TLS then protects against eavesdropping, but not against

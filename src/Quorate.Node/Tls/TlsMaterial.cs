@@ -9,7 +9,7 @@ namespace Quorate.Node.Tls;
 /// <summary>The reason why the other side's certificate was rejected.</summary>
 /// <param name="Kind">A short label, for counting failures and limiting log lines.</param>
 /// <param name="Text">The message for the operator.</param>
-public readonly record struct TlsObjection(string Kind, string Text);
+public readonly record struct TlsRejection(string Kind, string Text);
 
 /// <summary>The parsed certificates, keys and revocation list of a <see cref="TlsIdentity"/>. Immutable.</summary>
 internal sealed class TlsMaterial
@@ -34,9 +34,9 @@ internal sealed class TlsMaterial
         _options = options;
         Digest = contents.Digest;
         Context = ContextOf(contents[TlsFile.Certificate]!, contents[TlsFile.Key]!);
-        CallerContext = contents[TlsFile.CallerCertificate] is { } caller ? ContextOf(caller, contents[TlsFile.CallerKey]!) : Context;
+        ClientContext = contents[TlsFile.CallerCertificate] is { } caller ? ContextOf(caller, contents[TlsFile.CallerKey]!) : Context;
         _authorities = contents[TlsFile.TrustedCa] is { } authorities ? TlsFiles.ParseCertificates(authorities) : null;
-        Revoked = contents[TlsFile.Revocation] is { } list ? RevocationList.Parse(list.Path, list.Bytes) : null;
+        Revocations = contents[TlsFile.Revocation] is { } list ? RevocationList.Parse(list.Path, list.Bytes) : null;
         _suites = Suites(options);
     }
 
@@ -44,13 +44,13 @@ internal sealed class TlsMaterial
     public SslStreamCertificateContext Context { get; }
 
     /// <summary>The client certificate for outgoing connections, with its key and intermediates.</summary>
-    public SslStreamCertificateContext CallerContext { get; }
+    public SslStreamCertificateContext ClientContext { get; }
 
     /// <summary>The hash of the files' contents.</summary>
     public string Digest { get; }
 
     /// <summary>The revocation list; null if there is none.</summary>
-    public RevocationList? Revoked { get; }
+    public RevocationList? Revocations { get; }
 
     /// <summary>Reads the files.</summary>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
@@ -61,11 +61,11 @@ internal sealed class TlsMaterial
     public static TlsMaterial Parse(TlsIdentity options, TlsContents contents) => new(options, contents);
 
     /// <summary>Returns the options for accepting a connection. The caller adds any application protocols.</summary>
-    /// <param name="refused">
+    /// <param name="onRejected">
     /// Gets the reason if the client's certificate is rejected, which fails the handshake.
     /// </param>
-    /// <param name="accepted">Gets the other side's chain, if there is a revocation list.</param>
-    public SslServerAuthenticationOptions ForServer(Action<TlsObjection> refused, Action<RemoteChain>? accepted) => new()
+    /// <param name="onAccepted">Gets the other side's chain, if there is a revocation list.</param>
+    public SslServerAuthenticationOptions ForServer(Action<TlsRejection> onRejected, Action<RemoteChain>? onAccepted) => new()
     {
         ServerCertificateContext = Context,
         ClientCertificateRequired = _options.RequiresClientCertificate,
@@ -77,27 +77,28 @@ internal sealed class TlsMaterial
         AllowTlsResume = !_options.RequiresClientCertificate,
         RemoteCertificateValidationCallback = !_options.RequiresClientCertificate
             ? null
-            : (_, certificate, chain, errors) => Validate(certificate, chain, errors, host: null, refused, accepted),
+            : (_, certificate, chain, errors) =>
+                Validate(certificate, chain, errors, host: null, onRejected, onAccepted),
     };
 
     /// <summary>Returns the options for connecting to a server.</summary>
     /// <param name="host">The host name or IP address for which the server's certificate must be valid.</param>
-    /// <param name="refused">
+    /// <param name="onRejected">
     /// Gets the reason if the server's certificate is rejected, which fails the handshake.
     /// </param>
-    /// <param name="accepted">Gets the other side's chain, if there is a revocation list.</param>
+    /// <param name="onAccepted">Gets the other side's chain, if there is a revocation list.</param>
     public SslClientAuthenticationOptions ForClient(
-        string host, Action<TlsObjection> refused, Action<RemoteChain>? accepted) => new()
+        string host, Action<TlsRejection> onRejected, Action<RemoteChain>? onAccepted) => new()
         {
             TargetHost = host,
-            ClientCertificateContext = CallerContext,
+            ClientCertificateContext = ClientContext,
             EnabledSslProtocols = _options.Protocols,
             CipherSuitesPolicy = _suites,
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
             CertificateChainPolicy = TrustPath.Policy(_authorities),
             AllowTlsResume = false,
             RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                _options.SkipsServerVerification || Validate(certificate, chain, errors, host, refused, accepted),
+                _options.SkipsServerVerification || Validate(certificate, chain, errors, host, onRejected, onAccepted),
         };
 
     /// <summary>Returns the validity periods of this side's certificates and of the CA.</summary>
@@ -106,7 +107,7 @@ internal sealed class TlsMaterial
         yield return new(side, "server", _options.CertificateFile, FirstToExpire(Context));
         if (_options.CallerCertificateFile is { } caller)
         {
-            yield return new(side, "client", caller, FirstToExpire(CallerContext));
+            yield return new(side, "client", caller, FirstToExpire(ClientContext));
         }
 
         if (_authorities is null) { yield break; }
@@ -114,16 +115,18 @@ internal sealed class TlsMaterial
         // A bundle may still contain a replaced CA. This reports our issuer, or else the CA that expires last.
         string issuer = (Context.IntermediateCertificates.LastOrDefault() ?? Context.TargetCertificate).Issuer;
         yield return new(
-            side, "ca", _options.TrustedCaFile!, _authorities.MaxBy(one => (one.Subject == issuer, one.NotAfter))!);
+            side, "ca", _options.TrustedCaFile!,
+            _authorities.MaxBy(candidate => (candidate.Subject == issuer, candidate.NotAfter))!);
 
         static X509Certificate2 FirstToExpire(SslStreamCertificateContext chain) =>
-            chain.IntermediateCertificates.Prepend(chain.TargetCertificate).MinBy(static one => one.NotAfter)!;
+            chain.IntermediateCertificates.Prepend(chain.TargetCertificate).MinBy(
+                static candidate => candidate.NotAfter)!;
     }
 
     /// <summary>
     /// True if a subject alternative name matches the host. As in Go, the common name does not count.
     /// </summary>
-    public static bool IsFor(X509Certificate2 certificate, string host)
+    public static bool MatchesHost(X509Certificate2 certificate, string host)
     {
         try
         {
@@ -151,49 +154,49 @@ internal sealed class TlsMaterial
 
     private bool Validate(
         X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, string? host,
-        Action<TlsObjection> refused, Action<RemoteChain>? accepted)
+        Action<TlsRejection> onRejected, Action<RemoteChain>? onAccepted)
     {
         var presented = certificate as X509Certificate2;
-        if (FindRejection(presented, chain, errors, host, accepted) is not { } objection) { return true; }
-        refused(objection);
+        if (FindRejection(presented, chain, errors, host, onAccepted) is not { } rejection) { return true; }
+        onRejected(rejection);
         return false;
     }
 
-    private TlsObjection? FindRejection(
+    private TlsRejection? FindRejection(
         X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string? host,
-        Action<RemoteChain>? accepted)
+        Action<RemoteChain>? onAccepted)
     {
         if (certificate is null || chain is null)
         {
-            return new TlsObjection("no-certificate", "no certificate was presented");
+            return new TlsRejection("no-certificate", "no certificate was presented");
         }
 
-        string who = $"the certificate '{certificate.Subject}'";
+        string described = $"the certificate '{certificate.Subject}'";
         TrustPath path = TrustPath.Find(certificate, chain, errors);
-        if (path.Objection() is var (kind, text)) { return new TlsObjection(kind, text); }
-        if (host is not null && !IsFor(certificate, host))
+        if (path.FindRejection() is var (kind, text)) { return new TlsRejection(kind, text); }
+        if (host is not null && !MatchesHost(certificate, host))
         {
-            return new TlsObjection("wrong-host", $"{who} is not for {host}; it is for {HostsOf(certificate)}");
+            return new TlsRejection("wrong-host", $"{described} is not for {host}; it is for {HostsOf(certificate)}");
         }
 
         // A revoked issuer invalidates all certificates below it.
-        if (Revoked is not null && path.Certificates.FirstOrDefault(Revoked.Has) is { } revoked)
+        if (Revocations is not null && path.Certificates.FirstOrDefault(Revocations.IsRevoked) is { } revoked)
         {
-            string which = revoked.RawData.AsSpan().SequenceEqual(certificate.RawData)
-                ? who
-                : $"'{revoked.Subject}', an issuer of {who},";
-            return new TlsObjection("revoked", $"{which} was revoked");
+            string culprit = revoked.RawData.AsSpan().SequenceEqual(certificate.RawData)
+                ? described
+                : $"'{revoked.Subject}', an issuer of {described},";
+            return new TlsRejection("revoked", $"{culprit} was revoked");
         }
 
-        if (Revoked is not null) { accepted?.Invoke(new(path.Certificates)); }
+        if (Revocations is not null) { onAccepted?.Invoke(new(path.Certificates)); }
         if (!_options.AllowedNames.IsEmpty && !_options.AllowedNames.Contains(CommonName.Of(certificate) ?? ""))
         {
-            return new TlsObjection("name-not-allowed", $"{who} has none of the allowed common names");
+            return new TlsRejection("name-not-allowed", $"{described} has none of the allowed common names");
         }
 
-        return _options.AllowedHosts.IsEmpty || _options.AllowedHosts.Any(h => IsFor(certificate, h))
+        return _options.AllowedHosts.IsEmpty || _options.AllowedHosts.Any(h => MatchesHost(certificate, h))
             ? null
-            : new TlsObjection("host-not-allowed", $"{who} is for {HostsOf(certificate)}, which is not allowed");
+            : new TlsRejection("host-not-allowed", $"{described} is for {HostsOf(certificate)}, which is not allowed");
     }
 
     // .NET takes one list for all versions, and would disable TLS 1.3 if the list lacked its suites.

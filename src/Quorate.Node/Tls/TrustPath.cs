@@ -19,18 +19,18 @@ internal sealed class TrustPath
     // The status flags of a chain that does not end at a self-signed certificate from the file.
     private const X509ChainStatusFlags NoTrustedRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
 
-    private readonly X509ChainStatusFlags _flaws;
+    private readonly X509ChainStatusFlags _status;
 
-    private TrustPath(IEnumerable<X509ChainElement> elements, X509ChainStatusFlags flaws)
+    private TrustPath(IEnumerable<X509ChainElement> elements, X509ChainStatusFlags status)
     {
         Certificates = [.. elements.Select(static e => e.Certificate)];
-        _flaws = flaws;
+        _status = status;
     }
 
     /// <summary>The leaf certificate, any intermediates, and the anchor.</summary>
     public IReadOnlyList<X509Certificate2> Certificates { get; }
 
-    private bool IsGood => _flaws == X509ChainStatusFlags.NoError;
+    private bool IsTrusted => _status == X509ChainStatusFlags.NoError;
 
     /// <summary>
     /// Returns the policy with which .NET must build chains for <see cref="Find"/>. Without authorities, nothing is
@@ -52,12 +52,13 @@ internal sealed class TrustPath
     /// Makes a client accept only servers with a certificate from these authorities, and report why it rejects any
     /// other.
     /// </summary>
-    public static void Demand(SslClientAuthenticationOptions options, X509Certificate2Collection authorities)
+    public static void RequireTrustedServer(
+        SslClientAuthenticationOptions options, X509Certificate2Collection authorities)
     {
         options.CertificateChainPolicy = Policy(authorities);
         options.RemoteCertificateValidationCallback = static (stream, certificate, chain, errors) =>
             errors == SslPolicyErrors.None
-            || (ServerObjection((SslStream)stream, certificate as X509Certificate2, chain, errors) is { } text ? throw new AuthenticationException(text) : true);
+            || (FindServerRejection((SslStream)stream, certificate as X509Certificate2, chain, errors) is { } text ? throw new AuthenticationException(text) : true);
     }
 
     /// <summary>
@@ -73,18 +74,18 @@ internal sealed class TrustPath
         if (!errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)) { return new TrustPath(built.ChainElements, X509ChainStatusFlags.NoError); }
         X509Certificate2Collection authorities = built.ChainPolicy.CustomTrustStore;
         TrustPath first = Read(built, authorities);
-        if (first.IsGood) { return first; }
+        if (first.IsTrusted) { return first; }
 
         // If several CAs have the same name, .NET tries only one, which need not be the signer.
         X509Certificate2[] children = [certificate, .. built.ChainPolicy.ExtraStore];
-        foreach (X509Certificate2 authority in authorities.Where(a => children.Any(c => Same(c.IssuerName.RawData, a.SubjectName.RawData))))
+        foreach (X509Certificate2 authority in authorities.Where(a => children.Any(c => BytesEqual(c.IssuerName.RawData, a.SubjectName.RawData))))
         {
             using var chain = new X509Chain { ChainPolicy = built.ChainPolicy.Clone() };
             chain.ChainPolicy.CustomTrustStore.Clear();
             chain.ChainPolicy.CustomTrustStore.Add(authority);
             chain.Build(certificate);
             TrustPath path = Read(chain, [authority]);
-            if (path.IsGood) { return path; }
+            if (path.IsTrusted) { return path; }
         }
 
         return first;
@@ -93,35 +94,35 @@ internal sealed class TrustPath
     /// <summary>
     /// Returns the reason why the certificate is rejected, as a label and a message; null if it is trusted.
     /// </summary>
-    public (string Kind, string Text)? Objection()
+    public (string Kind, string Text)? FindRejection()
     {
-        if (IsGood) { return null; }
+        if (IsTrusted) { return null; }
         X509Certificate2 certificate = Certificates[0];
-        string who = $"the certificate '{certificate.Subject}'";
-        if ((_flaws & (NoTrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0)
+        string described = $"the certificate '{certificate.Subject}'";
+        if ((_status & (NoTrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0)
         {
             return (
                 "untrusted",
-                $"{who} was not issued by a trusted certificate authority (CA); its issuer is '{certificate.Issuer}'");
+                $"{described} was not issued by a trusted certificate authority (CA); its issuer is '{certificate.Issuer}'");
         }
 
-        if (_flaws.HasFlag(X509ChainStatusFlags.NotTimeValid))
+        if (_status.HasFlag(X509ChainStatusFlags.NotTimeValid))
         {
             return (
                 "expired",
-                $"{who} or its issuer has expired or is not valid yet; the certificate is valid from "
+                $"{described} or its issuer has expired or is not valid yet; the certificate is valid from "
                 + $"{certificate.NotBefore.ToUniversalTime():u} to {certificate.NotAfter.ToUniversalTime():u}");
         }
 
-        return _flaws.HasFlag(X509ChainStatusFlags.NotValidForUsage)
-            ? ("wrong-usage", $"{who} is not meant for this side of a connection (extended key usage)")
-            : ("untrusted", $"{who} cannot be trusted: {_flaws}");
+        return _status.HasFlag(X509ChainStatusFlags.NotValidForUsage)
+            ? ("wrong-usage", $"{described} is not meant for this side of a connection (extended key usage)")
+            : ("untrusted", $"{described} cannot be trusted: {_status}");
     }
 
-    private static string? ServerObjection(SslStream stream, X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors)
+    private static string? FindServerRejection(SslStream stream, X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
         if (certificate is null || chain is null) { return "the server presented no certificate"; }
-        if (Find(certificate, chain, errors).Objection() is var (_, text)) { return text; }
+        if (Find(certificate, chain, errors).FindRejection() is var (_, text)) { return text; }
         if (!errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)) { return null; }
         string hosts = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().FirstOrDefault()?.Format(multiLine: false) ?? "no host";
         return $"the certificate '{certificate.Subject}' is not for {stream.TargetHostName}; it is for {hosts}";
@@ -130,24 +131,25 @@ internal sealed class TrustPath
     private static TrustPath Read(X509Chain chain, X509Certificate2Collection authorities)
     {
         X509ChainElement[] elements = [.. chain.ChainElements];
-        int end = Array.FindIndex(elements, e => authorities.Any(a => Same(a.RawData, e.Certificate.RawData)));
-        if (end < 0) { return new TrustPath(elements, FlawsOf(elements) | X509ChainStatusFlags.PartialChain); }
-        X509ChainElement[] path = elements[..(end + 1)];
-        return new TrustPath(path, (FlawsOf(path) & ~NoTrustedRoot) | FlawsOfEnd(path[end].Certificate, hasIssued: end > 0));
+        int anchorIndex =
+            Array.FindIndex(elements, e => authorities.Any(a => BytesEqual(a.RawData, e.Certificate.RawData)));
+        if (anchorIndex < 0) { return new TrustPath(elements, StatusOf(elements) | X509ChainStatusFlags.PartialChain); }
+        X509ChainElement[] path = elements[..(anchorIndex + 1)];
+        return new TrustPath(path, (StatusOf(path) & ~NoTrustedRoot) | StatusOfAnchor(path[anchorIndex].Certificate, isIssuer: anchorIndex > 0));
     }
 
-    private static X509ChainStatusFlags FlawsOf(IEnumerable<X509ChainElement> elements) =>
+    private static X509ChainStatusFlags StatusOf(IEnumerable<X509ChainElement> elements) =>
         elements.SelectMany(static e => e.ChainElementStatus).Aggregate(X509ChainStatusFlags.NoError, static (all, status) => all | status.Status);
 
     // OpenSSL checks neither the dates nor the CA flag of the last certificate in a chain without a root. Go does
     // (crypto/x509, Certificate.Verify).
-    private static X509ChainStatusFlags FlawsOfEnd(X509Certificate2 certificate, bool hasIssued)
+    private static X509ChainStatusFlags StatusOfAnchor(X509Certificate2 certificate, bool isIssuer)
     {
         DateTime now = DateTime.Now;
         bool mayIssue = certificate.Version < 3 || certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(static e => e.CertificateAuthority);
         return (now < certificate.NotBefore || now > certificate.NotAfter ? X509ChainStatusFlags.NotTimeValid : X509ChainStatusFlags.NoError)
-            | (hasIssued && !mayIssue ? X509ChainStatusFlags.InvalidBasicConstraints : X509ChainStatusFlags.NoError);
+            | (isIssuer && !mayIssue ? X509ChainStatusFlags.InvalidBasicConstraints : X509ChainStatusFlags.NoError);
     }
 
-    private static bool Same(byte[] one, byte[] other) => one.AsSpan().SequenceEqual(other);
+    private static bool BytesEqual(byte[] left, byte[] right) => left.AsSpan().SequenceEqual(right);
 }

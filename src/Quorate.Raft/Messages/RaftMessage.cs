@@ -110,7 +110,7 @@ public sealed record RequestVote(MessageHeader Header, LogPosition Last, bool Is
 /// <summary>The response to a <see cref="RequestVote"/>. A real vote is sent only after it is durable.</summary>
 /// <param name="Header">
 /// The header, with the term of the election if granted, and otherwise the voter's term.
-/// <see cref="RaftCore.RefuseAsRemoved"/> uses the candidate's term if that is higher.
+/// <see cref="RaftCore.RejectVoteAfterRemoval"/> uses the candidate's term if that is higher.
 /// </param>
 /// <param name="IsPreVote">True if this responds to a pre-vote.</param>
 /// <param name="Granted">True if the vote is granted.</param>
@@ -139,7 +139,7 @@ public sealed record InstallSnapshot(MessageHeader Header, SnapshotMeta Snapshot
 public sealed record TimeoutNow(MessageHeader Header) : RaftMessage(Header)
 {
     /// <summary>True if an operator has chosen the new leader. See <see cref="RaftCore.IsPinned"/>.</summary>
-    public bool Pins { get; init; }
+    public bool PinsLeader { get; init; }
 
     /// <inheritdoc/>
     public override bool IsFromLeader => true;
@@ -194,7 +194,7 @@ public sealed record RecallReply(MessageHeader Header, ulong RequestId, LogPosit
 /// </summary>
 /// <param name="Header">The header, with the follower's term.</param>
 /// <param name="Index">The index up to which the follower's durable log matches the leader's.</param>
-public sealed record HoldsUncounted(MessageHeader Header, LogIndex Index) : RaftMessage(Header);
+public sealed record NonQuorumAck(MessageHeader Header, LogIndex Index) : RaftMessage(Header);
 
 /// <summary>The Raft metadata of a snapshot.</summary>
 /// <param name="Position">The last entry that the snapshot includes.</param>

@@ -34,7 +34,7 @@ public static class RaftMessageCodec
         ReadIndexReply = 11,
         Recall = 12,
         RecallReply = 13,
-        HoldsUncounted = 14,
+        NonQuorumAck = 14,
         PinningTimeoutNow = 15,
     }
 
@@ -44,69 +44,69 @@ public static class RaftMessageCodec
         switch (message)
         {
             case AppendEntries append:
-                Start(Kind.AppendEntries, append, writer);
+                EncodeHeader(Kind.AppendEntries, append, writer);
                 EncodePosition(append.Previous, writer);
                 writer.VarUInt(append.Commit.Value);
                 EncodeEntries(append.Entries, writer);
                 break;
             case AppendEntriesReply reply:
-                Start(Kind.AppendEntriesReply, reply, writer);
+                EncodeHeader(Kind.AppendEntriesReply, reply, writer);
                 writer.Bool(reply.Accepted);
                 writer.VarUInt(reply.Index.Value);
                 EncodePosition(reply.Hint, writer);
                 break;
             case Heartbeat heartbeat:
-                Start(Kind.Heartbeat, heartbeat, writer);
+                EncodeHeader(Kind.Heartbeat, heartbeat, writer);
                 writer.VarUInt(heartbeat.Commit.Value);
                 writer.VarUInt(heartbeat.ReadRound);
                 break;
             case HeartbeatReply reply:
-                Start(Kind.HeartbeatReply, reply, writer);
+                EncodeHeader(Kind.HeartbeatReply, reply, writer);
                 writer.VarUInt(reply.ReadRound);
                 break;
             case RequestVote request:
-                Start(Kind.RequestVote, request, writer);
+                EncodeHeader(Kind.RequestVote, request, writer);
                 EncodePosition(request.Last, writer);
                 writer.Bool(request.IsPreVote);
                 writer.Bool(request.IsTransfer);
                 break;
             case RequestVoteReply reply:
-                Start(Kind.RequestVoteReply, reply, writer);
+                EncodeHeader(Kind.RequestVoteReply, reply, writer);
                 writer.Bool(reply.IsPreVote);
                 writer.Bool(reply.Granted);
                 EncodePosition(reply.Committed, writer);
                 break;
             case InstallSnapshot install:
-                Start(Kind.InstallSnapshot, install, writer);
+                EncodeHeader(Kind.InstallSnapshot, install, writer);
                 EncodePosition(install.Snapshot.Position, writer);
                 MembershipCodec.Encode(install.Snapshot.Membership, writer);
                 break;
-            case TimeoutNow now:
-                Start(now.Pins ? Kind.PinningTimeoutNow : Kind.TimeoutNow, now, writer);
+            case TimeoutNow timeoutNow:
+                EncodeHeader(timeoutNow.PinsLeader ? Kind.PinningTimeoutNow : Kind.TimeoutNow, timeoutNow, writer);
                 break;
             case TransferRequest request:
-                Start(Kind.TransferRequest, request, writer);
+                EncodeHeader(Kind.TransferRequest, request, writer);
                 writer.VarUInt(request.Transferee.Value);
                 break;
             case ReadIndexRequest request:
-                Start(Kind.ReadIndexRequest, request, writer);
+                EncodeHeader(Kind.ReadIndexRequest, request, writer);
                 writer.VarUInt(request.Context);
                 break;
             case ReadIndexReply reply:
-                Start(Kind.ReadIndexReply, reply, writer);
+                EncodeHeader(Kind.ReadIndexReply, reply, writer);
                 writer.VarUInt(reply.Context);
                 writer.VarUInt(reply.Index.Value);
                 break;
             case Recall recall:
-                Start(Kind.Recall, recall, writer);
+                EncodeHeader(Kind.Recall, recall, writer);
                 writer.VarUInt(recall.RequestId);
                 break;
-            case HoldsUncounted holds:
-                Start(Kind.HoldsUncounted, holds, writer);
-                writer.VarUInt(holds.Index.Value);
+            case NonQuorumAck ack:
+                EncodeHeader(Kind.NonQuorumAck, ack, writer);
+                writer.VarUInt(ack.Index.Value);
                 break;
             case RecallReply reply:
-                Start(Kind.RecallReply, reply, writer);
+                EncodeHeader(Kind.RecallReply, reply, writer);
                 writer.VarUInt(reply.RequestId);
                 EncodePosition(reply.Last, writer);
                 writer.VarUInt(reply.Applied.Value);
@@ -137,20 +137,20 @@ public static class RaftMessageCodec
             Kind.RequestVoteReply => new RequestVoteReply(header, reader.Bool(), reader.Bool(), ReadPosition(ref reader)),
             Kind.InstallSnapshot => DecodeSnapshot(header, ref reader),
             Kind.TimeoutNow => new TimeoutNow(header),
-            Kind.PinningTimeoutNow => new TimeoutNow(header) { Pins = true },
+            Kind.PinningTimeoutNow => new TimeoutNow(header) { PinsLeader = true },
             Kind.TransferRequest => new TransferRequest(header, new ReplicaId(reader.VarUInt())),
             Kind.ReadIndexRequest => new ReadIndexRequest(header, reader.VarUInt()),
             Kind.ReadIndexReply => new ReadIndexReply(header, reader.VarUInt(), ReadIndex(ref reader)),
             Kind.Recall => new Recall(header, reader.VarUInt()),
             Kind.RecallReply => DecodeRecallReply(header, ref reader),
-            Kind.HoldsUncounted => new HoldsUncounted(header, ReadIndex(ref reader)),
+            Kind.NonQuorumAck => new NonQuorumAck(header, ReadIndex(ref reader)),
             _ => null,
         };
         message = reader.Failed ? null : decoded;
         return message is not null;
     }
 
-    private static void Start(Kind kind, RaftMessage message, ByteWriter writer)
+    private static void EncodeHeader(Kind kind, RaftMessage message, ByteWriter writer)
     {
         writer.U8((byte)kind);
         writer.VarUInt(message.Shard.Value);

@@ -7,7 +7,7 @@ namespace Quorate.Replication;
 /// <summary>
 /// Reads and atomically replaces small text files, whose last line is the CRC-32C of the other lines.
 /// </summary>
-public static class CheckedText
+public static class ChecksummedTextFile
 {
     private const int MaxBytes = 16 * 1024 * 1024; // The file "peers" has a line for each node that ever connected.
 
@@ -19,7 +19,7 @@ public static class CheckedText
         string text = string.Concat(lines.Select(line => line + "\n"));
         using (IFile file = files.Open(temporary, OpenMode.Create))
         {
-            file.Write(0, Encoding.ASCII.GetBytes(text + Crc(text) + "\n"));
+            file.Write(0, Encoding.ASCII.GetBytes(text + ChecksumLine(text) + "\n"));
             file.Sync();
         }
 
@@ -35,12 +35,13 @@ public static class CheckedText
         byte[] bytes = new byte[Math.Min(file.Length, MaxBytes)];
         string text = Encoding.ASCII.GetString(bytes, 0, file.Read(0, bytes));
         string[] lines = text.Split('\n');
-        bool isWhole = lines.Length >= 3 && lines[^1].Length == 0 && lines[^2] == Crc(text[..^(lines[^2].Length + 1)]);
-        return isWhole
+        bool isValid =
+            lines.Length >= 3 && lines[^1].Length == 0 && lines[^2] == ChecksumLine(text[..^(lines[^2].Length + 1)]);
+        return isValid
             ? lines[..^2]
             : throw new CorruptFileException(name, 0, "the checksum in its last line does not match");
     }
 
-    private static string Crc(string text) =>
+    private static string ChecksumLine(string text) =>
         "crc32c " + Crc32C.Compute(Encoding.ASCII.GetBytes(text)).ToString("x8", CultureInfo.InvariantCulture);
 }

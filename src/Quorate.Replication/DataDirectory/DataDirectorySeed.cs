@@ -20,7 +20,7 @@ public sealed record ShardSeed(ShardDescriptor Shard, long Clock, Action<IStoreW
     public bool BeginsEpoch { get; init; }
 
     /// <summary>The Unix time after which that epoch must begin. It is the same for all members.</summary>
-    public long EpochReached { get; init; }
+    public long EpochBeginsAfter { get; init; }
 
     /// <summary>Returns the feature level that a record needs, given its key and value. Default: none.</summary>
     public Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, int>? LevelOf { get; init; }
@@ -33,7 +33,7 @@ public sealed record ShardSeed(ShardDescriptor Shard, long Clock, Action<IStoreW
 public static class DataDirectorySeed
 {
     // The memtable is flushed when it reaches this size.
-    private const long FileBytes = 16 * 1024 * 1024;
+    private const long FlushThresholdBytes = 16 * 1024 * 1024;
 
     private static readonly LogPosition Start = new(new LogIndex(1), new Term(1));
 
@@ -63,17 +63,17 @@ public static class DataDirectorySeed
     {
         ShardDescriptor shard = seed.Shard;
         (StorageEngine engine, _) = ReplicaStore.OpenEngine(
-            files, ReplicaStore.DirectoryOf(shard.Shard), config.Engine, KeysOf(config.Machines(shard.Shard, shard.Machine)!), new BlockCache(config.BlockCacheBytes), LogIndex.Zero);
+            files, ReplicaStore.DirectoryOf(shard.Shard), config.Engine, EngineKeysOf(config.Machines(shard.Shard, shard.Machine)!), new BlockCache(config.BlockCacheBytes), LogIndex.Zero);
         using (engine)
         {
             PutMembership(engine, shard.Voters);
             if (shard.Shard != ShardId.First) { new RestoreState(RestoreStage.Done, Id: 0, Source: 0).Write(engine); }
-            if (seed.Clock > 0) { engine.Put(HostRecords.AppliedKey(Start.Index, stackalloc byte[16]), AppliedRecord.OfClock(seed.Clock)); }
-            if (seed.BeginsEpoch) { HistoryEpoch.WriteDue(engine, seed.EpochReached); }
+            if (seed.Clock > 0) { engine.Put(HostRecords.AppliedKey(Start.Index, stackalloc byte[16]), AppliedRecord.EncodeEmpty(seed.Clock)); }
+            if (seed.BeginsEpoch) { HistoryEpoch.WritePending(engine, seed.EpochBeginsAfter); }
             var content = new SeedWriter(engine, seed);
             seed.Fill(content, () =>
             {
-                if (engine.UnflushedBytes >= FileBytes) { Flush(engine, Start); }
+                if (engine.UnflushedBytes >= FlushThresholdBytes) { Flush(engine, Start); }
             });
             content.PutLevel();
             Flush(engine, Start);
@@ -85,30 +85,30 @@ public static class DataDirectorySeed
     /// Describes a shard's keys to the storage engine. Keys that start with 0 belong to the replication layer, and all
     /// others to the state machine.
     /// </summary>
-    internal static EngineKeys KeysOf(IStateMachine machine) => new(
+    internal static EngineKeys EngineKeysOf(IStateMachine machine) => new(
         key => key[0] == 0 ? key.Length : machine.FilterPrefixLength(key), machine.CreateCompactionFilter,
-        WrittenAt: machine.SortsNewestFirst ? key => key[0] == 0 ? 0 : machine.WrittenAt(key) : null,
-        IsBulk: key => key[0] != 0 && machine.IsBulk(key))
+        WrittenAt: machine.SortsNewestFirst ? key => key[0] == 0 ? 0 : machine.WriteSequenceOf(key) : null,
+        IsBulk: key => key[0] != 0 && machine.UsesValueFile(key))
     {
         HeadLength = (key, value) => key[0] == 0 ? null : machine.HeadLength(key, value),
     };
 
     /// <summary>Writes the membership record of a group with these initial voters.</summary>
-    internal static void PutMembership(StorageEngine engine, IEnumerable<ReplicaPlace> voters)
+    internal static void PutMembership(StorageEngine engine, IEnumerable<ReplicaLocation> voters)
     {
-        var places = new SortedList<ReplicaId, NodeId>();
-        foreach (ReplicaPlace voter in voters) { places[voter.Replica] = voter.Node; }
+        var nodeByReplica = new SortedList<ReplicaId, NodeId>();
+        foreach (ReplicaLocation voter in voters) { nodeByReplica[voter.Replica] = voter.Node; }
         var record = new ByteWriter();
-        HostRecords.WriteMembership(record, Membership.Of(places.Keys), places);
+        HostRecords.WriteMembership(record, Membership.Of(nodeByReplica.Keys), nodeByReplica);
         engine.Put(HostRecords.MembershipKey, record.Written);
     }
 
     /// <summary>Publishes the engine's writes at a log position, and flushes them synchronously.</summary>
-    internal static void Flush(StorageEngine engine, LogPosition at, bool merges = true)
+    internal static void Flush(StorageEngine engine, LogPosition at, bool runsCompactions = true)
     {
         engine.Publish(at);
         engine.RequestFlush();
-        while ((merges ? engine.NextJob() : engine.NextFlushJob()) is { } job)
+        while ((runsCompactions ? engine.NextJob() : engine.NextFlushJob()) is { } job)
         {
             bool failed = true;
             try

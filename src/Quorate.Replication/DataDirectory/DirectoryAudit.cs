@@ -15,8 +15,8 @@ public sealed record DirectoryDamage(string Message, bool IsInStore);
 /// startup does.
 /// </summary>
 /// <param name="files">The data directory.</param>
-/// <param name="isOver">Called between short steps once the log is read. Returns true to end the audit.</param>
-public sealed class DirectoryAudit(IFileSystem files, Func<bool> isOver)
+/// <param name="shouldStop">Called between short steps once the log is read. Returns true to end the audit.</param>
+public sealed class DirectoryAudit(IFileSystem files, Func<bool> shouldStop)
 {
     private readonly List<DirectoryDamage> _damage = [];
     private readonly List<(ShardDescriptor Shard, ReplicaId Self)> _replicas = [];
@@ -37,12 +37,12 @@ public sealed class DirectoryAudit(IFileSystem files, Func<bool> isOver)
     /// </summary>
     public bool Run()
     {
-        Try(isInStore: false, () => _ = NodeIdentity.Read(files) ?? throw Missing(NodeIdentity.FileName));
-        Try(isInStore: false, () => _ = new PeerDirectories(files));
-        Try(isInStore: false, () => GivenUpFile.Read(files));
+        RunCheck(isInStore: false, () => _ = NodeIdentity.Read(files) ?? throw Missing(NodeIdentity.FileName));
+        RunCheck(isInStore: false, () => _ = new PeerDirectories(files));
+        RunCheck(isInStore: false, () => LostMembersFile.Read(files));
         var released = new SortedDictionary<ShardId, LogIndex>();
-        Try(isInStore: false, () => ReadLog(released));
-        Try(isInStore: false, () =>
+        RunCheck(isInStore: false, () => ReadLog(released));
+        RunCheck(isInStore: false, () =>
         {
             foreach (ShardId shard in ReplicaStore.List(files)) { released.TryAdd(shard, LogIndex.Zero); }
         });
@@ -50,8 +50,8 @@ public sealed class DirectoryAudit(IFileSystem files, Func<bool> isOver)
         List<string> engines = [];
         foreach ((ShardId shard, LogIndex index) in released)
         {
-            if (isOver()) { return false; }
-            Try(isInStore: false, () => engines.AddRange(CheckShard(shard, index)));
+            if (shouldStop()) { return false; }
+            RunCheck(isInStore: false, () => engines.AddRange(CheckShard(shard, index)));
         }
 
         return engines.TrueForAll(engine => CheckTables(engine, readsContent: false))
@@ -75,24 +75,25 @@ public sealed class DirectoryAudit(IFileSystem files, Func<bool> isOver)
     {
         string directory = ReplicaStore.DirectoryOf(shard);
         if (!files.Exists(ReplicaStore.DescriptorOf(shard))) { throw Missing(ReplicaStore.DescriptorOf(shard)); }
-        Try(isInStore: false, () => _replicas.Add(ReplicaStore.ReadDescriptor(files, shard)));
+        RunCheck(isInStore: false, () => _replicas.Add(ReplicaStore.ReadDescriptor(files, shard)));
         RepairMark? mark = RepairMark.Read(files, directory);
         if (mark is not null) { Add($"{directory} was found damaged earlier and is not rebuilt yet", isInStore: true); }
 
         List<string> engines = [];
         LogIndex flushed = LogIndex.Zero;
-        bool isWhole = mark is null;
-        foreach (int number in ReplicaStore.Generations(files.List(directory)).Where(one => one > (mark?.Through ?? 0)))
+        bool isIntact = mark is null;
+        foreach (int number in ReplicaStore.Generations(files.List(directory)).Where(
+            generation => generation > (mark?.LastDamagedGeneration ?? 0)))
         {
             string engine = ReplicaStore.Generation(directory, number);
-            isWhole &= Try(isInStore: true, () =>
+            isIntact &= RunCheck(isInStore: true, () =>
             {
-                flushed = LogIndex.Max(flushed, StorageEngine.FlushedIn(files, engine).Index);
+                flushed = LogIndex.Max(flushed, StorageEngine.ReadFlushedPosition(files, engine).Index);
                 engines.Add(engine);
             });
         }
 
-        if (isWhole && flushed < released)
+        if (isIntact && flushed < released)
         {
             Add($"{directory} is damaged: its files end at entry {flushed}, and the log begins after {released}", true);
         }
@@ -103,12 +104,12 @@ public sealed class DirectoryAudit(IFileSystem files, Func<bool> isOver)
     private bool CheckTables(string engine, bool readsContent)
     {
         bool isComplete = true;
-        Try(isInStore: true, () => isComplete = EngineAudit.Check(
-            files, engine, readsContent, damage => Add(damage.Message, damage is CorruptFileException), isOver));
+        RunCheck(isInStore: true, () => isComplete = EngineAudit.Check(
+            files, engine, readsContent, damage => Add(damage.Message, damage is CorruptFileException), shouldStop));
         return isComplete;
     }
 
-    private bool Try(bool isInStore, Action check)
+    private bool RunCheck(bool isInStore, Action check)
     {
         try
         {

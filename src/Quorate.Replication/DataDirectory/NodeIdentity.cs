@@ -34,23 +34,24 @@ internal static class NodeIdentity
             return directory;
         }
 
-        string[] lines = CheckedText.Read(files, FileName);
+        string[] lines = ChecksummedTextFile.Read(files, FileName);
         if (lines[0] != FormatOf(files))
         {
             throw new WrongDataDirectoryException(
                 $"the data directory has format '{lines[0]}'; this build reads '{FormatOf(files)}'");
         }
 
-        string[] ours = Owner(cluster, node);
-        if (lines.Length == 4 && lines[1] == ours[0] && lines[2] == ours[1] && TryReadDirectory(lines[3], out ulong found)) { return found; }
+        string[] expected = OwnerLines(cluster, node);
+        if (lines.Length == 4 && lines[1] == expected[0] && lines[2] == expected[1] && TryReadDirectory(lines[3], out ulong found)) { return found; }
         if (lines.Length != 4 || !TryReadDirectory(lines[3], out _))
         {
             throw new CorruptFileException(FileName, 0, "its content is not a valid identity");
         }
 
-        string whose = $"the data directory belongs to {lines[1]}, {lines[2]}; this server is {ours[0]}, {ours[1]}. ";
+        string mismatch =
+            $"the data directory belongs to {lines[1]}, {lines[2]}; this server is {expected[0]}, {expected[1]}. ";
         throw new WrongDataDirectoryException(
-            whose.Replace(", node ", ", member ", StringComparison.Ordinal) +
+            mismatch.Replace(", node ", ", member ", StringComparison.Ordinal) +
             "Use the directory of this member, or an empty one to join as a new member");
     }
 
@@ -58,7 +59,7 @@ internal static class NodeIdentity
     public static (ClusterId Cluster, NodeId Node)? Read(IFileSystem files)
     {
         if (!files.Exists(FileName)) { return null; }
-        string[] lines = CheckedText.Read(files, FileName);
+        string[] lines = ChecksummedTextFile.Read(files, FileName);
         if (lines[0] is not (Format or EncryptedFormat))
         {
             throw new WrongDataDirectoryException($"the data directory has format '{lines[0]}'; this build reads '{Format}'");
@@ -72,17 +73,18 @@ internal static class NodeIdentity
     /// <summary>True if the file says that the directory is encrypted; null if it is missing or damaged.</summary>
     public static bool? IsEncrypted(IFileSystem files)
     {
-        try { return files.Exists(FileName) ? CheckedText.Read(files, FileName)[0] == EncryptedFormat : null; }
+        try { return files.Exists(FileName) ? ChecksummedTextFile.Read(files, FileName)[0] == EncryptedFormat : null; }
         catch (CorruptFileException) { return null; }
     }
 
     /// <summary>Writes the file, without checking the directory's other content.</summary>
     public static void Create(IFileSystem files, ClusterId cluster, NodeId node, ulong directory) =>
-        CheckedText.Write(files, FileName, [FormatOf(files), .. Owner(cluster, node), DirectoryLine(directory)]);
+        ChecksummedTextFile.Write(
+            files, FileName, [FormatOf(files), .. OwnerLines(cluster, node), DirectoryLine(directory)]);
 
     private static string FormatOf(IFileSystem files) => files.IsEncrypted ? EncryptedFormat : Format;
 
-    private static string[] Owner(ClusterId cluster, NodeId node) =>
+    private static string[] OwnerLines(ClusterId cluster, NodeId node) =>
     [
         string.Create(CultureInfo.InvariantCulture, $"cluster {cluster.Value:x16}"),
         string.Create(CultureInfo.InvariantCulture, $"node {node.Value:x16}"),
@@ -92,10 +94,10 @@ internal static class NodeIdentity
 
     private static bool TryReadDirectory(string line, out ulong directory) => TryRead(line, "directory ", out directory);
 
-    private static bool TryRead(string line, string word, out ulong number)
+    private static bool TryRead(string line, string prefix, out ulong number)
     {
         number = 0;
-        return line.StartsWith(word, StringComparison.Ordinal) &&
-            ulong.TryParse(line.AsSpan(word.Length), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out number);
+        return line.StartsWith(prefix, StringComparison.Ordinal) &&
+            ulong.TryParse(line.AsSpan(prefix.Length), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out number);
     }
 }

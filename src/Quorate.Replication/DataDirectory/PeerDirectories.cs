@@ -24,15 +24,15 @@ internal sealed class PeerDirectories
     {
         _files = files;
         if (!files.Exists(FileName)) { return; }
-        string[] lines = CheckedText.Read(files, FileName);
+        string[] lines = ChecksummedTextFile.Read(files, FileName);
         if (lines[0] != Format) { throw new WrongDataDirectoryException($"the file 'peers' has format '{lines[0]}'; this build reads '{Format}'"); }
         foreach (string line in lines[1..])
         {
             string[] words = line.Split(' ');
             (ulong node, ulong directory) = (0, 0);
-            bool isGood = words is ["node", _, "directory", _] && TryHex(words[1], out node)
-                && TryHex(words[3], out directory) && !Known.ContainsKey(new(node));
-            if (!isGood) { throw new CorruptFileException(FileName, 0, $"'{line}' does not name a member and its directory"); }
+            bool isValid = words is ["node", _, "directory", _] && TryParseHex(words[1], out node)
+                && TryParseHex(words[3], out directory) && !Known.ContainsKey(new(node));
+            if (!isValid) { throw new CorruptFileException(FileName, 0, $"'{line}' does not name a member and its directory"); }
             Known = Known.Add(new(node), directory);
         }
     }
@@ -46,16 +46,16 @@ internal sealed class PeerDirectories
     /// durably and returns true.
     /// </summary>
     /// <exception cref="DiskException">The write failed, and the node is still unknown.</exception>
-    public bool IsSame(NodeId node, ulong directory)
+    public bool VerifyOrRecord(NodeId node, ulong directory)
     {
         if (Known.TryGetValue(node, out ulong known)) { return known == directory; }
         IEnumerable<KeyValuePair<NodeId, ulong>> all = Known.Append(new(node, directory));
-        CheckedText.Write(_files, FileName, [Format, .. all.Select(peer => string.Create(
+        ChecksummedTextFile.Write(_files, FileName, [Format, .. all.Select(peer => string.Create(
             CultureInfo.InvariantCulture, $"node {peer.Key.Value:x16} directory {peer.Value:x16}"))]);
         Known = Known.Add(node, directory);
         return true;
     }
 
-    private static bool TryHex(string word, out ulong number) =>
+    private static bool TryParseHex(string word, out ulong number) =>
         ulong.TryParse(word, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out number);
 }

@@ -24,22 +24,22 @@ internal static class RaftRecovery
     public static RaftState Resume(
         RecoveredShard? recovered, LogPosition flushed, Membership membership, out LogPosition? resetLogAt)
     {
-        HardState hard = recovered?.HardState ?? default;
+        HardState hardState = recovered?.HardState ?? default;
         ImmutableArray<LogEntry> entries = recovered?.Entries ?? [];
-        bool agrees = flushed.Index == LogIndex.Zero;
+        bool logMatchesEngine = flushed.Index == LogIndex.Zero;
         foreach (LogEntry entry in entries)
         {
-            if (entry.Index == flushed.Index) { agrees = entry.Term == flushed.Term; }
+            if (entry.Index == flushed.Index) { logMatchesEngine = entry.Term == flushed.Term; }
         }
 
-        agrees |= recovered is not null && recovered.Released == flushed;
-        entries = agrees ? [.. entries.SkipWhile(entry => entry.Index <= flushed.Index)] : [];
-        resetLogAt = agrees ? null : flushed;
-        if (!agrees) { Probes.EngineAhead.Hit(); }
+        logMatchesEngine |= recovered is not null && recovered.Released == flushed;
+        entries = logMatchesEngine ? [.. entries.SkipWhile(entry => entry.Index <= flushed.Index)] : [];
+        resetLogAt = logMatchesEngine ? null : flushed;
+        if (!logMatchesEngine) { Probes.EngineAhead.Hit(); }
 
-        if (hard.Term < flushed.Term) { hard = new(flushed.Term, ReplicaId.None, hard.Commit); }
+        if (hardState.Term < flushed.Term) { hardState = new(flushed.Term, ReplicaId.None, hardState.Commit); }
         LogIndex last = entries.IsEmpty ? flushed.Index : entries[^1].Index;
-        hard = hard with { Commit = LogIndex.Min(last, LogIndex.Max(hard.Commit, flushed.Index)) };
-        return new(hard, new(flushed, membership), entries, flushed.Index);
+        hardState = hardState with { Commit = LogIndex.Min(last, LogIndex.Max(hardState.Commit, flushed.Index)) };
+        return new(hardState, new(flushed, membership), entries, flushed.Index);
     }
 }

@@ -7,11 +7,11 @@ namespace Quorate.Replication;
 /// The file "damaged" in a shard's directory, which marks generations (numbered directories of the storage engine) as
 /// corrupt. It exists from their quarantine until the rebuilt replica holds every entry that it may have acknowledged.
 /// </summary>
-/// <param name="Through">The last generation that must not be used.</param>
-/// <param name="Promised">
+/// <param name="LastDamagedGeneration">The last generation that must not be used.</param>
+/// <param name="VoteFloor">
 /// The last entry that the replica held. It votes for no candidate whose log is behind that.
 /// </param>
-internal sealed record RepairMark(int Through, LogPosition Promised)
+internal sealed record RepairMark(int LastDamagedGeneration, LogPosition VoteFloor)
 {
     private const string FileName = "damaged";
     private const string Format = "quorate-damaged 2";
@@ -22,11 +22,11 @@ internal sealed record RepairMark(int Through, LogPosition Promised)
     {
         string path = $"{directory}/{FileName}";
         if (!files.Exists(path)) { return null; }
-        string[] lines = CheckedText.Read(files, path);
-        return lines is [Format, _, _, _, _] && int.TryParse(lines[1], NumberStyles.None, CultureInfo.InvariantCulture, out int through) &&
+        string[] lines = ChecksummedTextFile.Read(files, path);
+        return lines is [Format, _, _, _, _] && int.TryParse(lines[1], NumberStyles.None, CultureInfo.InvariantCulture, out int lastDamaged) &&
             ulong.TryParse(lines[2], NumberStyles.None, CultureInfo.InvariantCulture, out ulong index) &&
             ulong.TryParse(lines[3], NumberStyles.None, CultureInfo.InvariantCulture, out ulong term)
-            ? new(through, new(new(index), new(term)))
+            ? new(lastDamaged, new(new(index), new(term)))
             : throw new CorruptFileException(path, 0, "its content is not a valid repair marker");
     }
 
@@ -34,8 +34,8 @@ internal sealed record RepairMark(int Through, LogPosition Promised)
     public void Write(IFileSystem files, string directory, string reason)
     {
         string ascii = new([.. reason.Select(static c => char.IsBetween(c, ' ', '~') ? c : '?')]);
-        string[] numbers = [.. new[] { (ulong)Through, Promised.Index.Value, Promised.Term.Value }.Select(static number => number.ToString(CultureInfo.InvariantCulture))];
-        CheckedText.Write(files, $"{directory}/{FileName}", [Format, .. numbers, ascii]);
+        string[] numbers = [.. new[] { (ulong)LastDamagedGeneration, VoteFloor.Index.Value, VoteFloor.Term.Value }.Select(static number => number.ToString(CultureInfo.InvariantCulture))];
+        ChecksummedTextFile.Write(files, $"{directory}/{FileName}", [Format, .. numbers, ascii]);
         files.SyncDirectory(directory);
     }
 

@@ -55,7 +55,7 @@ internal static class ReplicaStore
         writer.U64(self.Value);
         writer.VarUInt((ulong)descriptor.Machine);
         writer.VarUInt((ulong)descriptor.Voters.Length);
-        foreach (ReplicaPlace voter in descriptor.Voters)
+        foreach (ReplicaLocation voter in descriptor.Voters)
         {
             writer.U64(voter.Replica.Value);
             writer.U64(voter.Node.Value);
@@ -104,7 +104,7 @@ internal static class ReplicaStore
         var self = new ReplicaId(reader.U64());
         int machine = reader.Count(int.MaxValue);
         int voters = reader.Count(reader.Remaining / 16);
-        ImmutableArray<ReplicaPlace>.Builder places = ImmutableArray.CreateBuilder<ReplicaPlace>(voters);
+        ImmutableArray<ReplicaLocation>.Builder places = ImmutableArray.CreateBuilder<ReplicaLocation>(voters);
         for (int i = 0; i < voters; i++) { places.Add(new(new(reader.U64()), new(reader.U64()))); }
         SlotRange slots = version == VersionWithSlots ? new(reader.U16(), reader.U16()) : default;
         if (!reader.AtEnd || id != shard)
@@ -150,13 +150,13 @@ internal static class ReplicaStore
     /// <summary>
     /// Deletes what a crash has left of deleted shards, and of new shards that have no descriptor yet.
     /// </summary>
-    public static void DeleteLeftOver(IFileSystem files)
+    public static void DeleteLeftovers(IFileSystem files)
     {
         foreach (string name in files.List(Root))
         {
             bool isDeleted = name.StartsWith(DeletedPrefix, StringComparison.Ordinal);
-            bool isBegun = ulong.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out _) && !files.Exists($"{Root}/{name}/{DescriptorFile}");
-            if (isDeleted || isBegun) { files.DeleteDirectory($"{Root}/{name}"); }
+            bool isIncomplete = ulong.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out _) && !files.Exists($"{Root}/{name}/{DescriptorFile}");
+            if (isDeleted || isIncomplete) { files.DeleteDirectory($"{Root}/{name}"); }
         }
     }
 
@@ -174,7 +174,7 @@ internal static class ReplicaStore
 
     /// <summary>Checks that every shard with records in the WAL has a descriptor.</summary>
     /// <exception cref="CorruptFileException">A descriptor is missing.</exception>
-    public static void CheckHasAll(IFileSystem files, WalRecovery log)
+    public static void CheckDescriptorsExist(IFileSystem files, WalRecovery log)
     {
         foreach (RecoveredShard shard in log.Shards)
         {
@@ -190,9 +190,9 @@ internal static class ReplicaStore
     {
         foreach (int number in Generations(files.List(directory)).Where(number => number <= through))
         {
-            string aside = $"{directory}/{QuarantinePrefix}{number.ToString("D6", CultureInfo.InvariantCulture)}";
-            files.DeleteDirectory(aside);
-            files.Rename(Generation(directory, number), aside);
+            string quarantined = $"{directory}/{QuarantinePrefix}{number.ToString("D6", CultureInfo.InvariantCulture)}";
+            files.DeleteDirectory(quarantined);
+            files.Rename(Generation(directory, number), quarantined);
         }
 
         files.SyncDirectory(directory);
@@ -220,20 +220,21 @@ internal static class ReplicaStore
     /// <param name="cache">The node's block cache.</param>
     /// <param name="released">The index up to which the WAL has dropped entries, because they were flushed.</param>
     /// <param name="first">Number of the generation that is created if there is none.</param>
-    /// <param name="damaged">The generations up to this number are ignored.</param>
+    /// <param name="lastDamaged">The generations up to this number are ignored.</param>
     /// <exception cref="CorruptFileException">
     /// The files are corrupt, or end before <paramref name="released"/>. Nothing was deleted.
     /// </exception>
     public static (StorageEngine Engine, int Generation) OpenEngine(
         IFileSystem files, string directory, EngineOptions options, EngineKeys keys, BlockCache cache,
-        LogIndex released, int first = 1, int damaged = 0)
+        LogIndex released, int first = 1, int lastDamaged = 0)
     {
         IReadOnlyList<string> names = files.List(directory);
-        List<int> generations = Generations(names).FindAll(number => number > damaged);
+        List<int> generations = Generations(names).FindAll(number => number > lastDamaged);
         LogIndex flushed = LogIndex.Zero;
         foreach (int number in generations)
         {
-            flushed = LogIndex.Max(flushed, StorageEngine.FlushedIn(files, Generation(directory, number)).Index);
+            flushed =
+                LogIndex.Max(flushed, StorageEngine.ReadFlushedPosition(files, Generation(directory, number)).Index);
         }
 
         if (flushed < released)
@@ -257,7 +258,7 @@ internal static class ReplicaStore
             return (StorageEngine.Open(files, created, options, keys, cache), first);
         }
 
-        return OpenBest(files, directory, options, keys, cache, generations);
+        return OpenMostAdvanced(files, directory, options, keys, cache, generations);
     }
 
     /// <summary>The numbers of the generations among the names in a shard's directory, in order.</summary>
@@ -278,7 +279,7 @@ internal static class ReplicaStore
     }
 
     // Deletes all other generations.
-    private static (StorageEngine Engine, int Generation) OpenBest(
+    private static (StorageEngine Engine, int Generation) OpenMostAdvanced(
         IFileSystem files, string directory, EngineOptions options, EngineKeys keys, BlockCache cache, List<int> generations)
     {
         (StorageEngine Engine, int Generation)? best = null;
@@ -287,11 +288,11 @@ internal static class ReplicaStore
             StorageEngine engine = StorageEngine.Open(files, Generation(directory, number), options, keys, cache);
             if (best is { } other)
             {
-                bool isFurther = engine.Flushed.Index > other.Engine.Flushed.Index;
-                (StorageEngine loser, int loserNumber) = isFurther ? other : (engine, number);
-                loser.Dispose();
-                DeleteGeneration(files, directory, loserNumber);
-                if (!isFurther) { continue; }
+                bool isAhead = engine.Flushed.Index > other.Engine.Flushed.Index;
+                (StorageEngine obsolete, int obsoleteNumber) = isAhead ? other : (engine, number);
+                obsolete.Dispose();
+                DeleteGeneration(files, directory, obsoleteNumber);
+                if (!isAhead) { continue; }
             }
 
             best = (engine, number);

@@ -38,13 +38,13 @@ public sealed class StoppedNode : IDisposable
     /// <param name="copy">A copy of its shards and of its file "peers". Tables and value files are only read.</param>
     /// <param name="config">The node's ids and state machines.</param>
     /// <param name="newFiber">Creates the fiber for a long command.</param>
-    /// <param name="applying">Is called before each slice of a shard's log. It may throw to cancel.</param>
+    /// <param name="beforeSlice">Is called before each slice of a shard's log. It may throw to cancel.</param>
     /// <param name="added">Entries to apply after the log, built by <see cref="NextEntry"/> in an earlier call.</param>
     /// <param name="skipsDamage">True to end the replay of a shard before an entry that needs damaged data.</param>
     /// <exception cref="CorruptFileException">The log is damaged, or a table that an entry needs.</exception>
     public static StoppedNode Open(
         IFileSystem directory, IFileSystem copy, NodeConfig config, Func<Action, IFiber> newFiber,
-        Action<ShardId> applying, IReadOnlyDictionary<ShardId, LogEntry> added, bool skipsDamage = false)
+        Action<ShardId> beforeSlice, IReadOnlyDictionary<ShardId, LogEntry> added, bool skipsDamage = false)
     {
         if (skipsDamage) { config = config with { SliceBytes = 1 }; } // Only a whole slice becomes visible.
         ReplicaStore.CheckHasLog(directory, NodeCore.WalDirectory);
@@ -57,7 +57,7 @@ public sealed class StoppedNode : IDisposable
                     ? shard with { HardState = shard.HardState with { Commit = last.Index } }
                     : shard),
         ];
-        var known = log.Shards.ToDictionary(static shard => shard.Shard, static shard => shard.HardState.Commit);
+        var knownCommits = log.Shards.ToDictionary(static shard => shard.Shard, static shard => shard.HardState.Commit);
         var host = new Host(newFiber);
         var stopped = new StoppedNode(host, NodeCore.OpenStopped(copy, config, host, log with { Shards = committed }));
         try
@@ -65,7 +65,8 @@ public sealed class StoppedNode : IDisposable
             foreach (ShardId shard in stopped._node.Shards)
             {
                 stopped.Replay(
-                    stopped._node.FindAny(shard)!, known.GetValueOrDefault(shard), added.ContainsKey(shard), applying,
+                    stopped._node.FindAny(shard)!, knownCommits.GetValueOrDefault(shard), added.ContainsKey(shard),
+                    beforeSlice,
                     skipsDamage);
             }
         }
@@ -79,7 +80,8 @@ public sealed class StoppedNode : IDisposable
     }
 
     /// <summary>What the node holds of a shard; null if it has no replica, or a damaged or empty one.</summary>
-    public StoppedReplica? Find(ShardId shard) => _replicas.TryGetValue(shard, out StoppedReplica held) ? held : null;
+    public StoppedReplica? Find(
+        ShardId shard) => _replicas.TryGetValue(shard, out StoppedReplica replica) ? replica : null;
 
     /// <summary>Opens the state of a shard that <see cref="Find"/> has found.</summary>
     public IReadView OpenView(ShardId shard) => _node.FindAny(shard)!.Engine.OpenReadView();
@@ -89,8 +91,8 @@ public sealed class StoppedNode : IDisposable
     {
         Replica replica = _node.FindAny(shard)!;
         var payload = new ByteWriter();
-        EntryPayload.Begin(payload, replica.LastStamp, elapsed: 0, due: 0, replica.AppliedLevel, count: 1);
-        EntryPayload.Add(payload, new(Session: ulong.MaxValue, Sequence: 1, replica.Applied, command));
+        EntryPayload.WriteHeader(payload, replica.LastStamp, elapsed: 0, timerTime: 0, replica.AppliedLevel, count: 1);
+        EntryPayload.WriteCommand(payload, new(Session: ulong.MaxValue, Sequence: 1, replica.Applied, command));
         return new(replica.Applied.Next, replica.Engine.Applied.Term, EntryKind.Command, payload.WrittenMemory);
     }
 
@@ -111,21 +113,21 @@ public sealed class StoppedNode : IDisposable
             : shard with { Released = new(new(next.Index.Value - 1), next.Term), Entries = [next] };
 
     private void Replay(
-        Replica replica, LogIndex knownCommit, bool hasAddedEntry, Action<ShardId> applying, bool skipsDamage)
+        Replica replica, LogIndex knownCommit, bool hasAddedEntry, Action<ShardId> beforeSlice, bool skipsDamage)
     {
         LogIndex confirmed = LogIndex.Max(knownCommit, replica.Applied);
         for (replica.CollectReady(); replica.HasCommitted; replica.CollectReady())
         {
-            applying(replica.Shard);
+            beforeSlice(replica.Shard);
             LogIndex before = replica.Applied;
             try
             {
                 replica.Loop.ApplySlice(replica, time: null);
-                RunJobs(withMerges: replica.Applied == before);
+                RunJobs(withCompactions: replica.Applied == before);
             }
             catch (CorruptFileException damage) when (skipsDamage)
             {
-                replica.NoteDamage(damage, canContinue: false);
+                replica.MarkDamaged(damage, canContinue: false);
                 _replicas[replica.Shard] = new(Unconfirmed: 0, replica.IsTombstoned, IsOnlyVoter(replica))
                 {
                     StoppedAfter = replica.Engine.Applied.Index,
@@ -144,9 +146,9 @@ public sealed class StoppedNode : IDisposable
         !replica.IsTombstoned && replica.Membership.Voters.SequenceEqual([replica.Id]);
 
     // Flushes bound the memory. Compactions could rewrite the whole store, so they run only if an entry may need them.
-    private void RunJobs(bool withMerges)
+    private void RunJobs(bool withCompactions)
     {
-        while (_host.Jobs.Find(job => withMerges || !job.IsMerge) is { } job)
+        while (_host.Jobs.Find(job => withCompactions || !job.IsCompaction) is { } job)
         {
             try
             {

@@ -29,29 +29,29 @@ internal static partial class HostCommand
     private const byte SiteKind = 18;
 
     // From FeatureLevel.StandbyMembers on.
-    private const byte StandByKind = 21;
-    private const byte SwitchKind = 22;
+    private const byte MakeStandbyKind = 21;
+    private const byte SwitchoverKind = 22;
 
     // From FeatureLevel.RequiredEncryption on.
-    private const byte EncryptsKind = 24;
+    private const byte ReportEncryptionKind = 24;
 
     // From FeatureLevel.DistributedStandby on.
     private const byte DistributeStandbyKind = 50;
     private const byte StandbyMoveKind = 51;
 
     /// <summary>See <see cref="PlacementChange.DistributeStandby"/>. No body.</summary>
-    public static readonly ReadOnlyMemory<byte> DistributeStandby = Begin(DistributeStandbyKind).WrittenMemory;
+    public static readonly ReadOnlyMemory<byte> DistributeStandby = NewCommand(DistributeStandbyKind).WrittenMemory;
 
     /// <summary>Creates the placement map. No body.</summary>
-    public static readonly ReadOnlyMemory<byte> BeginPlacements = Begin(BeginPlacementsKind).WrittenMemory;
+    public static readonly ReadOnlyMemory<byte> BeginPlacements = NewCommand(BeginPlacementsKind).WrittenMemory;
 
     /// <summary>Body: shard varuint | node u64 | part u8.</summary>
     public static ReadOnlyMemory<byte> Place(PlacementChange.Place change)
     {
-        ByteWriter command = Begin(PlaceKind);
+        ByteWriter command = NewCommand(PlaceKind);
         command.VarUInt(change.Shard.Value);
         command.U64(change.Node.Value);
-        command.U8((byte)change.Part);
+        command.U8((byte)change.Role);
         return command.WrittenMemory;
     }
 
@@ -60,17 +60,17 @@ internal static partial class HostCommand
     /// placement map.
     /// </summary>
     public static bool IsPlacement(ReadOnlySpan<byte> command) =>
-        command is [0, PlaceKind or MoveKind or AddVolumeKind or SiteKind or BeginSplitKind or StandByKind
-            or SwitchKind or GrowthKind or StandbyMoveKind, ..];
+        command is [0, PlaceKind or MoveKind or AddVolumeKind or SiteKind or BeginSplitKind or MakeStandbyKind
+            or SwitchoverKind or GrowthKind or StandbyMoveKind, ..];
 
     /// <summary>
     /// Body: shard varuint | expected version varuint | applied index varuint | members, as placements.
     /// </summary>
     public static ReadOnlyMemory<byte> ReportMembers(PlacementChange.Report report)
     {
-        ByteWriter command = Begin(ReportMembersKind);
+        ByteWriter command = NewCommand(ReportMembersKind);
         command.VarUInt(report.Shard.Value);
-        command.VarUInt(report.WantedAt.Value);
+        command.VarUInt(report.DesiredAt.Value);
         command.VarUInt(report.At.Value);
         Placement.WriteAll(command, report.Members);
         return command.WrittenMemory;
@@ -80,9 +80,9 @@ internal static partial class HostCommand
     /// Body: node u64 | zone text | weight varuint. From <see cref="FeatureLevel.Labels"/> on, the labels may follow as
     /// one text, separated by commas.
     /// </summary>
-    public static ReadOnlyMemory<byte> Describe(PlacementChange.Describe change)
+    public static ReadOnlyMemory<byte> DescribeMember(PlacementChange.Describe change)
     {
-        ByteWriter command = Begin(DescribeKind);
+        ByteWriter command = NewCommand(DescribeKind);
         command.U64(change.Node.Value);
         command.Text(change.Zone);
         command.VarUInt((ulong)change.Weight);
@@ -93,9 +93,9 @@ internal static partial class HostCommand
     /// <summary>Body: shard varuint | expected version varuint | to u64 | from u64.</summary>
     public static ReadOnlyMemory<byte> Move(PlacementChange.Move change, bool isStandby = false)
     {
-        ByteWriter command = Begin(isStandby ? StandbyMoveKind : MoveKind);
+        ByteWriter command = NewCommand(isStandby ? StandbyMoveKind : MoveKind);
         command.VarUInt(change.Shard.Value);
-        command.VarUInt(change.WantedAt.Value);
+        command.VarUInt(change.DesiredAt.Value);
         command.U64(change.To.Value);
         command.U64(change.From.Value);
         return command.WrittenMemory;
@@ -104,7 +104,7 @@ internal static partial class HostCommand
     /// <summary>Body: shard varuint | expected version varuint | replicas, as placements.</summary>
     public static ReadOnlyMemory<byte> Reinstate(PlacementChange.Reinstate change)
     {
-        ByteWriter command = Begin(ReinstateKind);
+        ByteWriter command = NewCommand(ReinstateKind);
         RecoveryCodec.Write(command, change);
         return command.WrittenMemory;
     }
@@ -112,12 +112,12 @@ internal static partial class HostCommand
     /// <summary>Body: first shard varuint | expected volumes varuint | coded u8 | n varuint, n x node u64.</summary>
     public static ReadOnlyMemory<byte> AddVolume(PlacementChange.AddVolume change)
     {
-        ByteWriter command = Begin(AddVolumeKind);
+        ByteWriter command = NewCommand(AddVolumeKind);
         command.VarUInt(change.Keyspace.Value);
-        command.VarUInt((ulong)change.Expected);
+        command.VarUInt((ulong)change.ExpectedCount);
         command.Bool(change.IsCoded);
-        command.VarUInt((ulong)change.Places.Length);
-        foreach (NodeId place in change.Places) { command.U64(place.Value); }
+        command.VarUInt((ulong)change.Nodes.Length);
+        foreach (NodeId place in change.Nodes) { command.U64(place.Value); }
         return command.WrittenMemory;
     }
 
@@ -125,23 +125,23 @@ internal static partial class HostCommand
     /// Body: shard varuint | filled u8. From <see cref="FeatureLevel.SiteQuorums"/> on, the members of a replacement
     /// may follow, each as u64.
     /// </summary>
-    public static ReadOnlyMemory<byte> Site(PlacementChange.Site change)
+    public static ReadOnlyMemory<byte> UpdateSite(PlacementChange.Site change)
     {
-        ByteWriter command = Begin(SiteKind);
+        ByteWriter command = NewCommand(SiteKind);
         command.VarUInt(change.Shard.Value);
-        command.Bool(change.IsFilled);
+        command.Bool(change.IsCaughtUp);
         foreach (NodeId member in change.Members) { command.U64(member.Value); }
         return command.WrittenMemory;
     }
 
     /// <summary>Body: node u64.</summary>
-    public static ReadOnlyMemory<byte> StandBy(NodeId learner) => WithNode(StandByKind, learner);
+    public static ReadOnlyMemory<byte> MakeStandby(NodeId learner) => WithNode(MakeStandbyKind, learner);
 
     /// <summary>Body: node u64.</summary>
-    public static ReadOnlyMemory<byte> Switch(NodeId to) => WithNode(SwitchKind, to);
+    public static ReadOnlyMemory<byte> Switchover(NodeId to) => WithNode(SwitchoverKind, to);
 
     /// <summary>Body: node u64.</summary>
-    public static ReadOnlyMemory<byte> Encrypts(NodeId member) => WithNode(EncryptsKind, member);
+    public static ReadOnlyMemory<byte> ReportEncryption(NodeId member) => WithNode(ReportEncryptionKind, member);
 
     /// <summary>
     /// Decodes a change of the map; null for any other command. A peer may send anything, so a malformed command gives
@@ -152,10 +152,10 @@ internal static partial class HostCommand
     /// <param name="level">The entry's feature level. A command that needs a higher level gives null.</param>
     public static PlacementChange? ReadPlacementChange(ReadOnlySpan<byte> command, ImmutableArray<Placement> cluster, int level)
     {
-        if (command is [0, BeginPlacementsKind]) { return new PlacementChange.Cluster(cluster, Begins: true); }
+        if (command is [0, BeginPlacementsKind]) { return new PlacementChange.Cluster(cluster, ActivatesMap: true); }
         if (command is [0, DescribeKind or MoveKind, ..] && level >= FeatureLevel.Copies)
         {
-            PlacementChange? read = ReadMove(command, level);
+            PlacementChange? read = ReadMoveOrDescribe(command, level);
             return read is PlacementChange.Move move && level >= FeatureLevel.SiteQuorums
                 ? move with { MayLeaveRegion = true }
                 : read;
@@ -165,11 +165,13 @@ internal static partial class HostCommand
             && level >= FeatureLevel.DistributedStandby)
         {
             return command[1] == DistributeStandbyKind ? new PlacementChange.DistributeStandby()
-                : ReadMove(command, level) is PlacementChange.Move step ? new PlacementChange.StandbyMove(step)
+                : ReadMoveOrDescribe(command, level) is PlacementChange.Move step
+                    ? new PlacementChange.StandbyMove(step)
                 : null;
         }
 
-        if (command is [0, EncryptsKind, .. { Length: sizeof(ulong) } id] && level >= FeatureLevel.RequiredEncryption)
+        if (command is [0, ReportEncryptionKind, .. { Length: sizeof(ulong) } id]
+            && level >= FeatureLevel.RequiredEncryption)
         {
             return new PlacementChange.Encrypts(new(new ByteReader(id).U64()));
         }
@@ -179,21 +181,21 @@ internal static partial class HostCommand
         if (command is [0, BeginSplitKind, ..]) { return ReadBeginSplit(command, level); }
         if (command is [0, GrowthKind, ..]) { return ReadGrowth(command, level); }
         if (command is [0, SiteKind, ..]) { return ReadSite(command, level); }
-        if (command is [0, StandByKind or SwitchKind, ..]) { return ReadStandby(command, level); }
+        if (command is [0, MakeStandbyKind or SwitchoverKind, ..]) { return ReadStandby(command, level); }
         if (command is [0, ReinstateKind, ..]) { return ReadReinstate(command); }
         if (command is not [0, PlaceKind or ReportMembersKind, ..]) { return null; }
         var reader = new ByteReader(command[2..]);
         var shard = new ShardId(reader.VarUInt());
         PlacementChange change = command[1] == PlaceKind
-            ? new PlacementChange.Place(shard, new(reader.U64()), (ReplicaPart)reader.U8())
-            : new PlacementChange.Report(shard, WantedAt: new(reader.VarUInt()), At: new(reader.VarUInt()), Members: Placement.ReadAll(ref reader));
-        bool isKnown = change is PlacementChange.Place { Part: <= ReplicaPart.Voter } || (change is PlacementChange.Report report && report.Members.All(static member => member.Part <= ReplicaPart.Voter));
-        return reader.AtEnd && isKnown ? change : null;
+            ? new PlacementChange.Place(shard, new(reader.U64()), (ReplicaRole)reader.U8())
+            : new PlacementChange.Report(shard, DesiredAt: new(reader.VarUInt()), At: new(reader.VarUInt()), Members: Placement.ReadAll(ref reader));
+        bool hasValidParts = change is PlacementChange.Place { Role: <= ReplicaRole.Voter } || (change is PlacementChange.Report report && report.Members.All(static member => member.Role <= ReplicaRole.Voter));
+        return reader.AtEnd && hasValidParts ? change : null;
     }
 
     private static ReadOnlyMemory<byte> WithNode(byte kind, NodeId node)
     {
-        ByteWriter command = Begin(kind);
+        ByteWriter command = NewCommand(kind);
         command.U64(node.Value);
         return command.WrittenMemory;
     }
@@ -203,7 +205,7 @@ internal static partial class HostCommand
         var reader = new ByteReader(command[2..]);
         var node = new NodeId(reader.U64());
         return !reader.AtEnd || level < FeatureLevel.StandbyMembers ? null
-            : command[1] == StandByKind ? new PlacementChange.StandBy(node)
+            : command[1] == MakeStandbyKind ? new PlacementChange.StandBy(node)
             : new PlacementChange.Switch(node);
     }
 
@@ -231,10 +233,10 @@ internal static partial class HostCommand
     {
         var reader = new ByteReader(command[2..]);
         PlacementChange.Reinstate change = RecoveryCodec.ReadReinstate(ref reader);
-        return reader.AtEnd && change.Replicas.All(static replica => replica.Part <= ReplicaPart.Voter) ? change : null;
+        return reader.AtEnd && change.Replicas.All(static replica => replica.Role <= ReplicaRole.Voter) ? change : null;
     }
 
-    private static PlacementChange? ReadMove(ReadOnlySpan<byte> command, int level)
+    private static PlacementChange? ReadMoveOrDescribe(ReadOnlySpan<byte> command, int level)
     {
         var reader = new ByteReader(command[2..]);
         if (command[1] is MoveKind or StandbyMoveKind)
@@ -243,13 +245,13 @@ internal static partial class HostCommand
             return reader.AtEnd && move.To != move.From ? move : null;
         }
 
-        var reported = new PlacementChange.Describe(new(reader.U64()), reader.Text(), (long)reader.VarUInt());
+        var description = new PlacementChange.Describe(new(reader.U64()), reader.Text(), (long)reader.VarUInt());
         if (level >= FeatureLevel.Labels && reader.Remaining > 0)
         {
-            reported = reported with { Labels = MemberLabels.Parse(reader.Text()) };
-            if (reported.Labels is { IsEmpty: true } or { IsValid: false }) { return null; }
+            description = description with { Labels = MemberLabels.Parse(reader.Text()) };
+            if (description.Labels is { IsEmpty: true } or { IsValid: false }) { return null; }
         }
 
-        return reader.AtEnd && reported.Weight > 0 && System.Text.Encoding.UTF8.GetByteCount(reported.Zone) <= MemberTraits.MaxZoneBytes ? reported : null;
+        return reader.AtEnd && description.Weight > 0 && System.Text.Encoding.UTF8.GetByteCount(description.Zone) <= MemberTraits.MaxZoneBytes ? description : null;
     }
 }

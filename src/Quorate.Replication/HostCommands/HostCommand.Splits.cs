@@ -23,7 +23,7 @@ internal static partial class HostCommand
     private const byte GrowthKind = 61;
 
     /// <summary>Calls <see cref="ISplitMachine.ConvertRows"/>. No body.</summary>
-    public static ReadOnlyMemory<byte> ConvertRows() => Begin(ConvertRowsKind).WrittenMemory;
+    public static ReadOnlyMemory<byte> ConvertRows() => NewCommand(ConvertRowsKind).WrittenMemory;
 
     /// <summary>True for a command of <see cref="ConvertRows"/>.</summary>
     public static bool IsConvertRows(ReadOnlySpan<byte> command) => command is [0, ConvertRowsKind];
@@ -34,29 +34,29 @@ internal static partial class HostCommand
     /// </summary>
     public static ReadOnlyMemory<byte> Growth(PlacementChange.Growth growth)
     {
-        ByteWriter command = Begin(GrowthKind);
+        ByteWriter command = NewCommand(GrowthKind);
         command.VarUInt(growth.Keyspace.Value);
         command.U8((byte)growth.Step);
         command.VarUInt((ulong)growth.Percent);
-        command.VarUInt((ulong)growth.GivenUp);
+        command.VarUInt((ulong)growth.LostCount);
         return command.WrittenMemory;
     }
 
     /// <summary>To the cluster group. Body: shard varuint | the new shard's first slot varuint.</summary>
     public static ReadOnlyMemory<byte> BeginSplit(PlacementChange.BeginSplit split)
     {
-        ByteWriter command = Begin(BeginSplitKind);
+        ByteWriter command = NewCommand(BeginSplitKind);
         command.VarUInt(split.Shard.Value);
         command.VarUInt((ulong)split.Slot);
         return command.WrittenMemory;
     }
 
     /// <summary>To the cluster group. Body: child varuint | stage u8.</summary>
-    public static ReadOnlyMemory<byte> ReportSplit(PlacementChange.Split reported)
+    public static ReadOnlyMemory<byte> ReportSplit(PlacementChange.Split report)
     {
-        ByteWriter command = Begin(ReportSplitKind);
-        command.VarUInt(reported.Child.Value);
-        command.U8((byte)reported.Stage);
+        ByteWriter command = NewCommand(ReportSplitKind);
+        command.VarUInt(report.Child.Value);
+        command.U8((byte)report.Stage);
         return command.WrittenMemory;
     }
 
@@ -65,7 +65,7 @@ internal static partial class HostCommand
     /// </summary>
     public static ReadOnlyMemory<byte> Split(SplitStep step)
     {
-        ByteWriter command = Begin(step.Kind switch
+        ByteWriter command = NewCommand(step.Kind switch
         {
             SplitStepKind.Prepare => PrepareSplitKind,
             SplitStepKind.Split => SplitKind,
@@ -82,7 +82,7 @@ internal static partial class HostCommand
     /// <summary>
     /// True if the command needs its own entry, because it reopens the state machine or moves its rows.
     /// </summary>
-    public static bool IsSplit(ReadOnlySpan<byte> command) => command is [0, SplitKind or ConvertRowsKind, ..];
+    public static bool NeedsOwnEntry(ReadOnlySpan<byte> command) => command is [0, SplitKind or ConvertRowsKind, ..];
 
     /// <summary>Decodes a step of a split; null for any other command, or if a peer has sent a malformed one.</summary>
     public static SplitStep? ReadSplit(ReadOnlySpan<byte> command)
@@ -119,8 +119,8 @@ internal static partial class HostCommand
     {
         if (command is not [0, ReportSplitKind, ..]) { return null; }
         var reader = new ByteReader(command[2..]);
-        var reported = new PlacementChange.Split(new(reader.VarUInt()), (SplitStage)reader.U8());
-        return reader.AtEnd && reported.Stage is > SplitStage.Begun and <= SplitStage.Refused ? reported : null;
+        var report = new PlacementChange.Split(new(reader.VarUInt()), (SplitStage)reader.U8());
+        return reader.AtEnd && report.Stage is > SplitStage.Begun and <= SplitStage.Refused ? report : null;
     }
 }
 

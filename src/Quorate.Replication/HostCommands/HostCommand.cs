@@ -18,7 +18,7 @@ internal static partial class HostCommand
     private const byte ReportKind = 2;
     private const byte FreezeKind = 3;
     private const byte AdoptKind = 4;
-    private const byte GiveKind = 5;
+    private const byte CompleteMoveKind = 5;
     private const byte EpochKind = 31;
     private const byte CleanUpKind = 40;
 
@@ -26,18 +26,18 @@ internal static partial class HostCommand
     /// Makes the first shard's member and keyspace records read-only. This begins their move to the cluster group, the
     /// Raft group for the cluster's metadata. No body.
     /// </summary>
-    public static readonly ReadOnlyMemory<byte> Freeze = Begin(FreezeKind).WrittenMemory;
+    public static readonly ReadOnlyMemory<byte> Freeze = NewCommand(FreezeKind).WrittenMemory;
 
     /// <summary>Tells the first shard that the cluster group now stores those records. No body.</summary>
-    public static readonly ReadOnlyMemory<byte> Give = Begin(GiveKind).WrittenMemory;
+    public static readonly ReadOnlyMemory<byte> CompleteMove = NewCommand(CompleteMoveKind).WrittenMemory;
 
     /// <summary>True for a host command.</summary>
-    public static bool Is(ReadOnlySpan<byte> command) => command is [0, ..];
+    public static bool IsHostCommand(ReadOnlySpan<byte> command) => command is [0, ..];
 
     /// <summary>Begins a consistency check, which replaces the previous one. Body: hash format varuint.</summary>
     public static ReadOnlyMemory<byte> BeginCheck(int hashFormat)
     {
-        ByteWriter command = Begin(BeginCheckKind);
+        ByteWriter command = NewCommand(BeginCheckKind);
         command.VarUInt((ulong)hashFormat);
         return command.WrittenMemory;
     }
@@ -45,7 +45,7 @@ internal static partial class HostCommand
     /// <summary>Reports a replica's hash. Body: the check's index varuint | report.</summary>
     public static ReadOnlyMemory<byte> Report(LogIndex at, StateReport report)
     {
-        ByteWriter command = Begin(ReportKind);
+        ByteWriter command = NewCommand(ReportKind);
         command.VarUInt(at.Value);
         report.Write(command);
         return command.WrittenMemory;
@@ -66,7 +66,7 @@ internal static partial class HostCommand
             records.Bytes(cursor.Value);
         }
 
-        ByteWriter command = Begin(AdoptKind);
+        ByteWriter command = NewCommand(AdoptKind);
         command.VarUInt(count);
         command.Raw(records.Written);
         return command.WrittenMemory;
@@ -77,7 +77,7 @@ internal static partial class HostCommand
     /// </summary>
     public static ReadOnlyMemory<byte> BeginEpoch(long now)
     {
-        ByteWriter command = Begin(EpochKind);
+        ByteWriter command = NewCommand(EpochKind);
         command.VarUInt((ulong)Math.Max(0, now));
         return command.WrittenMemory;
     }
@@ -105,17 +105,17 @@ internal static partial class HostCommand
     /// <param name="voters">The voters as of the command's entry.</param>
     /// <param name="before">The location before the command.</param>
     /// <param name="store">Receives the adopted records.</param>
-    public static ClusterRecordsPlace Apply(ReadOnlySpan<byte> command, ImmutableArray<ReplicaPlace> voters, ClusterRecordsPlace before, IStoreWriter store)
+    public static ClusterRecordsLocation Apply(ReadOnlySpan<byte> command, ImmutableArray<ReplicaLocation> voters, ClusterRecordsLocation before, IStoreWriter store)
     {
         if (command is [0, FreezeKind]
             && before is { State: ClusterRecordsState.Kept, ClusterGroupVoters.IsEmpty: true })
         {
             return new(ClusterRecordsState.Frozen, voters);
         }
-        if (command is [0, GiveKind] && before.State == ClusterRecordsState.Frozen) { return before with { State = ClusterRecordsState.Given }; }
+        if (command is [0, CompleteMoveKind] && before.State == ClusterRecordsState.Frozen) { return before with { State = ClusterRecordsState.Given }; }
         if (command is not [0, AdoptKind, ..] || before.State != ClusterRecordsState.Awaited) { return before; }
         var reader = new ByteReader(command[2..]);
-        for (int left = reader.Count(reader.Remaining / 2); left > 0; left--) { store.Put(reader.Bytes(), reader.Bytes()); }
+        for (int remaining = reader.Count(reader.Remaining / 2); remaining > 0; remaining--) { store.Put(reader.Bytes(), reader.Bytes()); }
         Invariant.Holds(reader.AtEnd, $"{command.Length} bytes with the cluster's records");
         return new(ClusterRecordsState.Kept, voters);
     }
@@ -125,7 +125,7 @@ internal static partial class HostCommand
     /// <param name="index">The index of the command's entry.</param>
     /// <param name="voters">The voters as of that entry.</param>
     /// <param name="last">The check's state before the command.</param>
-    public static StateCheck? Apply(ReadOnlySpan<byte> command, LogIndex index, IEnumerable<ReplicaPlace> voters, StateCheck? last)
+    public static StateCheck? Apply(ReadOnlySpan<byte> command, LogIndex index, IEnumerable<ReplicaLocation> voters, StateCheck? last)
     {
         var reader = new ByteReader(command[1..]);
         switch (reader.U8())
@@ -136,13 +136,13 @@ internal static partial class HostCommand
             case ReportKind:
                 var at = new LogIndex(reader.VarUInt());
                 var report = StateReport.Read(ref reader);
-                return reader.AtEnd && last?.With(at, report) is { } more ? more : last;
+                return reader.AtEnd && last?.With(at, report) is { } updated ? updated : last;
             default:
                 return last;
         }
     }
 
-    private static ByteWriter Begin(byte kind)
+    private static ByteWriter NewCommand(byte kind)
     {
         var command = new ByteWriter(32);
         command.U8(0);

@@ -20,7 +20,7 @@ internal static class HostRecords
     /// <summary>Key of the last comparison of replicas: a <see cref="StateCheck"/>.</summary>
     public static ReadOnlySpan<byte> CheckKey => [0, (byte)'C'];
 
-    /// <summary>Key of the <see cref="ClusterRecordsPlace"/>.</summary>
+    /// <summary>Key of the <see cref="ClusterRecordsLocation"/>.</summary>
     public static ReadOnlySpan<byte> ClusterKey => [0, (byte)'B'];
 
     /// <summary>
@@ -117,10 +117,10 @@ internal static class HostRecords
     /// Encodes the context of a membership change: the nodes of the added replicas. The command that requested the
     /// change may follow.
     /// </summary>
-    public static void WritePlaces(ByteWriter writer, ImmutableArray<ReplicaPlace> places)
+    public static void WriteChangeContext(ByteWriter writer, ImmutableArray<ReplicaLocation> places)
     {
         writer.VarUInt((ulong)places.Length);
-        foreach (ReplicaPlace place in places)
+        foreach (ReplicaLocation place in places)
         {
             writer.U64(place.Replica.Value);
             writer.U64(place.Node.Value);
@@ -129,7 +129,7 @@ internal static class HostRecords
 
     /// <summary>Reads a context into <paramref name="places"/>. An empty context adds nothing.</summary>
     /// <returns>The command that requested the change, and is applied with it; null if there is none.</returns>
-    public static QueuedCommand? ReadPlaces(ReadOnlyMemory<byte> context, SortedList<ReplicaId, NodeId> places)
+    public static QueuedCommand? ReadChangeContext(ReadOnlyMemory<byte> context, SortedList<ReplicaId, NodeId> places)
     {
         if (context.IsEmpty) { return null; }
         var reader = new ByteReader(context.Span);

@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 internal sealed class HostRequest(Action<RequestOutcome> completed) : ProposeRequest
 {
     /// <summary>True if the command goes to the front of the local leader's queue.</summary>
-    public bool GoesFirst { get; init; }
+    public bool HasPriority { get; init; }
 
     /// <inheritdoc/>
     public override void Complete(RequestOutcome outcome, ReadOnlySpan<byte> reply) => completed(outcome);

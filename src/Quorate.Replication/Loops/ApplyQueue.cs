@@ -10,7 +10,7 @@ internal sealed class ApplyQueue
 {
     private readonly Dictionary<ShardId, Account> _accounts = [];
     private readonly PriorityQueue<Account, (long Used, long Order)> _waiting = new();
-    private Account? _serving; // Invariant: it is set only between Dequeue and Charge.
+    private Account? _current; // Invariant: it is set only between Dequeue and Charge.
     private long _virtualTime;
     private long _order;
 
@@ -20,37 +20,37 @@ internal sealed class ApplyQueue
     /// <summary>Adds a replica, unless it waits already.</summary>
     public void Add(Replica replica, KeyspaceList keyspaces)
     {
-        if (replica.WaitsToApply) { return; }
-        replica.WaitsToApply = true;
+        if (replica.IsInApplyQueue) { return; }
+        replica.IsInApplyQueue = true;
         ShardId keyspace = keyspaces.Find(replica.Shard)?.Shard ?? replica.Shard;
         if (!_accounts.TryGetValue(keyspace, out Account? account)) { _accounts.Add(keyspace, account = new()); }
         account.Replicas.Enqueue(replica);
         if (account.Replicas.Count > 1) { return; }
 
         // A keyspace earns no credit while it is idle.
-        account.Used = Math.Max(account.Used, _virtualTime);
+        account.VirtualTime = Math.Max(account.VirtualTime, _virtualTime);
         account.Weight = keyspaces.LimitsOf(keyspace).Weight;
-        _waiting.Enqueue(account, (account.Used, _order++));
+        _waiting.Enqueue(account, (account.VirtualTime, _order++));
     }
 
     /// <summary>Takes the next replica. <see cref="Charge"/> must follow before any other call.</summary>
-    public Replica Take()
+    public Replica Dequeue()
     {
-        Invariant.Holds(_serving is null, $"the previous replica was not charged");
-        _serving = _waiting.Dequeue();
-        _virtualTime = _serving.Used;
-        Replica replica = _serving.Replicas.Dequeue();
-        replica.WaitsToApply = false;
+        Invariant.Holds(_current is null, $"the previous replica was not charged");
+        _current = _waiting.Dequeue();
+        _virtualTime = _current.VirtualTime;
+        Replica replica = _current.Replicas.Dequeue();
+        replica.IsInApplyQueue = false;
         return replica;
     }
 
     /// <summary>Charges the time that the replica has used to its keyspace.</summary>
     public void Charge(long microseconds)
     {
-        Account account = _serving!;
-        _serving = null;
-        account.Used += microseconds * KeyspaceLimits.DefaultWeight / account.Weight;
-        if (account.Replicas.Count > 0) { _waiting.Enqueue(account, (account.Used, _order++)); }
+        Account account = _current!;
+        _current = null;
+        account.VirtualTime += microseconds * KeyspaceLimits.DefaultWeight / account.Weight;
+        if (account.Replicas.Count > 0) { _waiting.Enqueue(account, (account.VirtualTime, _order++)); }
     }
 
     /// <summary>Drops the accounts of keyspaces that have no waiting replica.</summary>
@@ -67,7 +67,7 @@ internal sealed class ApplyQueue
         public Queue<Replica> Replicas { get; } = [];
 
         // The microseconds that the keyspace has used, scaled by the inverse of its weight.
-        public long Used { get; set; }
+        public long VirtualTime { get; set; }
 
         public int Weight { get; set; }
     }

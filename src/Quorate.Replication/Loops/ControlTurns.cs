@@ -14,23 +14,23 @@ internal sealed class ControlTurns(NodeCore node)
     private readonly ImmutableArray<ShardLoop> _dataLoops = node.Loops[1..];
     private readonly List<Action> _work = [];
     // The loops that did not pause before the last deadline.
-    private readonly List<ShardLoop> _late = [];
-    private bool _isAtRest = true; // No data loop runs while the node opens.
+    private readonly List<ShardLoop> _lateLoops = [];
+    private bool _arePaused = true; // No data loop runs while the node opens.
     private long? _deadline;
     private int _timeoutTicks = FirstTimeoutTicks;
 
     /// <summary>True while no data loop can run, so that the system loop may use any replica.</summary>
-    public bool IsAtRest
+    public bool AreDataLoopsPaused
     {
-        get => _isAtRest || _dataLoops.IsEmpty;
-        set => _isAtRest = value;
+        get => _arePaused || _dataLoops.IsEmpty;
+        set => _arePaused = value;
     }
 
     /// <summary>True while work waits for a control turn.</summary>
     public bool HasWork => _work.Count > 0;
 
     /// <summary>True while a data loop has yet to pause. That loop wakes the system loop when it does.</summary>
-    public bool AwaitsLoop => _deadline is not null || _late.Count > 0;
+    public bool IsWaitingForPause => _deadline is not null || _lateLoops.Count > 0;
 
     /// <summary>The number of control turns so far. Any thread may read it.</summary>
     public long Count { get; private set; }
@@ -41,7 +41,7 @@ internal sealed class ControlTurns(NodeCore node)
     /// <summary>Runs the work now or in the next control turn. Equal delegates are queued only once.</summary>
     public void Request(Action work)
     {
-        if (IsAtRest) { Run(work); }
+        if (AreDataLoopsPaused) { Run(work); }
         else if (!_work.Contains(work)) { _work.Add(work); }
     }
 
@@ -53,29 +53,29 @@ internal sealed class ControlTurns(NodeCore node)
         bool areAllPaused = true;
         foreach (ShardLoop loop in _dataLoops) { areAllPaused &= loop.Host.TryPause(); }
         if (areAllPaused) { RunAll(); }
-        else if (node.Now >= _deadline) { GiveUp(); }
+        else if (node.Now >= _deadline) { Postpone(); }
     }
 
     // Returns true once every late loop has been able to pause. Until then, a late loop that pauses is resumed at once,
     // because the remaining ones may be stalled.
     private bool AreLateLoopsReady()
     {
-        if (_late.Count == 0) { return true; }
-        ShardLoop[] ready = [.. _late.Where(static loop => loop.Host.TryPause())];
-        _late.RemoveAll(ready.Contains);
-        if (_late.Count == 0) { return true; }
+        if (_lateLoops.Count == 0) { return true; }
+        ShardLoop[] ready = [.. _lateLoops.Where(static loop => loop.Host.TryPause())];
+        _lateLoops.RemoveAll(ready.Contains);
+        if (_lateLoops.Count == 0) { return true; }
         foreach (ShardLoop loop in ready) { loop.Host.Resume(); }
         return false;
     }
 
     // The timeout doubles, because two loops with long turns might otherwise never pause at the same time.
-    private void GiveUp()
+    private void Postpone()
     {
         Probes.ControlPostponed.Hit();
         foreach (ShardLoop loop in _dataLoops)
         {
             if (loop.Host.TryPause()) { loop.Host.Resume(); }
-            else { _late.Add(loop); }
+            else { _lateLoops.Add(loop); }
         }
 
         _deadline = null;
@@ -84,19 +84,19 @@ internal sealed class ControlTurns(NodeCore node)
 
     private void RunAll()
     {
-        long began = node.SystemLoop.Host.Microseconds;
+        long start = node.SystemLoop.Host.Microseconds;
         Action[] all = [.. _work];
         _work.Clear();
-        (_deadline, _timeoutTicks, _isAtRest) = (null, FirstTimeoutTicks, true);
+        (_deadline, _timeoutTicks, _arePaused) = (null, FirstTimeoutTicks, true);
         foreach (Action work in all) { Run(work); }
-        _isAtRest = false;
-        (Count, Microseconds) = (Count + 1, Microseconds + node.SystemLoop.Host.Microseconds - began);
+        _arePaused = false;
+        (Count, Microseconds) = (Count + 1, Microseconds + node.SystemLoop.Host.Microseconds - start);
         foreach (ShardLoop loop in _dataLoops) { loop.Host.Resume(); }
     }
 
     private void Run(Action work)
     {
-        foreach (ShardLoop loop in _dataLoops) { loop.Adopt(node.View); }
+        foreach (ShardLoop loop in _dataLoops) { loop.UpdateView(node.View); }
         work();
     }
 }

@@ -13,12 +13,12 @@ internal sealed class FirstElections(ShardLoop loop)
     private readonly List<(Replica Replica, long CreatedTick)> _waiting = [];
 
     /// <summary>Registers a replica that was just created as one of its group's initial voters.</summary>
-    public void Add(Replica replica, ImmutableArray<ReplicaPlace> voters)
+    public void Add(Replica replica, ImmutableArray<ReplicaLocation> voters)
     {
         // The choice depends on the shard, so that the leaders are spread over the nodes.
         if (voters[(int)(replica.Shard.Value % (ulong)voters.Length)].Node != loop.Config.Node) { return; }
-        if (loop.Config.ElectsAtOnce) { _waiting.Add((replica, loop.Now)); }
-        else { replica.GoFirst(); }
+        if (loop.Config.CampaignsOnCreation) { _waiting.Add((replica, loop.Now)); }
+        else { replica.CampaignSoon(); }
     }
 
     /// <summary>Campaigns after 1, 2, 4 and 8 ticks, and so on, and at least once in each heartbeat interval.</summary>

@@ -12,8 +12,8 @@ internal sealed class KeyspaceWindows(ShardLoop loop)
     private const int BusyFraction = 256; // A leader with at most this fraction of the window is not busy.
 
     // The busy leaders of each keyspace, in the current and in the previous heartbeat interval.
-    private Dictionary<ShardId, HashSet<ShardId>> _busy = [];
-    private Dictionary<ShardId, HashSet<ShardId>> _wereBusy = [];
+    private Dictionary<ShardId, HashSet<ShardId>> _busyLeaders = [];
+    private Dictionary<ShardId, HashSet<ShardId>> _previousBusyLeaders = [];
 
     /// <summary>Returns the limit on a leader's uncommitted bytes, at which it must wait for a commit.</summary>
     /// <param name="leader">The leader.</param>
@@ -23,9 +23,13 @@ internal sealed class KeyspaceWindows(ShardLoop loop)
         long window = loop.Config.KeyspaceWindowBytes;
         if (bytes <= window / BusyFraction || leader.IsSystem) { return long.MaxValue; }
         ShardId keyspace = loop.Keyspaces.Find(leader.Shard)?.Shard ?? leader.Shard;
-        if (!_busy.TryGetValue(keyspace, out HashSet<ShardId>? leaders)) { _busy.Add(keyspace, leaders = []); }
+        if (!_busyLeaders.TryGetValue(keyspace, out HashSet<ShardId>? leaders))
+        {
+            _busyLeaders.Add(keyspace, leaders = []);
+        }
+
         leaders.Add(leader.Shard);
-        int count = Math.Max(leaders.Count, _wereBusy.GetValueOrDefault(keyspace)?.Count ?? 0);
+        int count = Math.Max(leaders.Count, _previousBusyLeaders.GetValueOrDefault(keyspace)?.Count ?? 0);
         return Math.Max(1, window * loop.Keyspaces.LimitsOf(keyspace).Weight / KeyspaceLimits.DefaultWeight / count);
     }
 
@@ -35,7 +39,7 @@ internal sealed class KeyspaceWindows(ShardLoop loop)
     public void Tick()
     {
         if (loop.Now % loop.Config.Raft.HeartbeatTicks != 0) { return; }
-        (_busy, _wereBusy) = (_wereBusy, _busy);
-        _busy.Clear();
+        (_busyLeaders, _previousBusyLeaders) = (_previousBusyLeaders, _busyLeaders);
+        _busyLeaders.Clear();
     }
 }

@@ -7,7 +7,7 @@ namespace Quorate.Replication;
 /// <summary>A batch of WAL records, and the messages that must wait until the records are durable.</summary>
 public sealed class LogBatch
 {
-    private readonly List<(Replica Replica, ulong Token, ImmutableArray<RaftMessage> Messages)> _promises = [];
+    private readonly List<(Replica Replica, ulong Token, ImmutableArray<RaftMessage> Messages)> _pendingMessages = [];
     private readonly List<Action> _actions = [];
     private readonly LogLane _lane;
 
@@ -24,36 +24,36 @@ public sealed class LogBatch
     /// </summary>
     public bool IsSystem { get; }
 
-    internal bool HasFollowUps => _promises.Count + _actions.Count > 0;
+    internal bool HasCallbacks => _pendingMessages.Count + _actions.Count > 0;
 
     /// <summary>
     /// Marks the batch as durable. The syncing thread calls it, so that a slow loop is not mistaken for a slow disk.
     /// </summary>
-    public void NoteSynced() => _lane.Synced++;
+    public void MarkSynced() => _lane.Synced++;
 
     /// <summary>Lets a replica send its messages once the batch is durable.</summary>
-    internal void Then(Replica replica, ulong token, ImmutableArray<RaftMessage> messages) =>
-        _promises.Add((replica, token, messages));
+    internal void OnDurable(Replica replica, ulong token, ImmutableArray<RaftMessage> messages) =>
+        _pendingMessages.Add((replica, token, messages));
 
     /// <summary>Runs the action once the batch is durable.</summary>
-    internal void Then(Action action) => _actions.Add(action);
+    internal void OnDurable(Action action) => _actions.Add(action);
 
-    internal void TakeFollowUps(LogBatch other)
+    internal void MoveCallbacksFrom(LogBatch other)
     {
-        _promises.AddRange(other._promises);
-        other._promises.Clear();
+        _pendingMessages.AddRange(other._pendingMessages);
+        other._pendingMessages.Clear();
         _actions.AddRange(other._actions);
         other._actions.Clear();
     }
 
-    internal void RunFollowUps()
+    internal void RunCallbacks()
     {
-        foreach ((Replica replica, ulong token, ImmutableArray<RaftMessage> messages) in _promises)
+        foreach ((Replica replica, ulong token, ImmutableArray<RaftMessage> messages) in _pendingMessages)
         {
             replica.Persisted(token, messages);
         }
 
-        _promises.Clear();
+        _pendingMessages.Clear();
         foreach (Action action in _actions) { action(); }
         _actions.Clear();
     }

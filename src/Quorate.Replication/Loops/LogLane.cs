@@ -15,43 +15,43 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
     private readonly Stack<LogBatch> _spare = [];
     private LogBatch? _open;
     private LogBatch? _newest; // The last submitted batch.
-    private long _returned; // Invariant: this plus the batches in flight equals Submitted.
+    private long _completed; // Invariant: this plus the batches in flight equals Submitted.
     private long _spareBytes;
 
     /// <summary>The batch that takes new records.</summary>
-    public LogBatch Open => _open ??= new(this, loop, isSystem);
+    public LogBatch OpenBatch => _open ??= new(this, loop, isSystem);
 
     /// <summary>The number of batches that were handed to the host. Any thread may read it.</summary>
     public long Submitted { get; private set; }
 
-    /// <summary>The number of batches that the host has reported with <see cref="LogBatch.NoteSynced"/>.</summary>
+    /// <summary>The number of batches that the host has reported with <see cref="LogBatch.MarkSynced"/>.</summary>
     public long Synced { get; set; }
 
     /// <summary>The number of durable batches. Any thread may read it.</summary>
-    public long Durable => Math.Max(Synced, _returned);
+    public long Durable => Math.Max(Synced, _completed);
 
     /// <summary>True if no batch is in flight.</summary>
     public bool IsIdle => _inFlight.Count == 0;
 
     /// <summary>True if <see cref="Submit"/> has something to do.</summary>
-    public bool HasWork => !Open.Records.IsEmpty || Open.HasFollowUps;
+    public bool HasWork => !OpenBatch.Records.IsEmpty || OpenBatch.HasCallbacks;
 
     /// <summary>Submits the open batch if it is large, so that one fsync need not write the whole backlog.</summary>
     public void SubmitIfFull()
     {
-        if (Open.Records.Bytes >= FullBytes) { Submit(); }
+        if (OpenBatch.Records.Bytes >= FullBytes) { Submit(); }
     }
 
     /// <summary>Hands the open batch to the host.</summary>
     public void Submit()
     {
-        LogBatch batch = Open;
+        LogBatch batch = OpenBatch;
         if (batch.Records.IsEmpty)
         {
             // A message without records of its own may still depend on an earlier batch.
-            if (!batch.HasFollowUps) { return; }
-            if (IsIdle) { batch.RunFollowUps(); }
-            else { _newest!.TakeFollowUps(batch); }
+            if (!batch.HasCallbacks) { return; }
+            if (IsIdle) { batch.RunCallbacks(); }
+            else { _newest!.MoveCallbacksFrom(batch); }
             return;
         }
 
@@ -66,11 +66,11 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
     public void Persisted(LogBatch batch)
     {
         Invariant.Holds(_inFlight.Dequeue() == batch, $"a batch of {batch.Records.Bytes} bytes came back out of order");
-        _returned++;
+        _completed++;
         Invariant.Holds(
-            _returned + _inFlight.Count == Submitted,
-            $"{Submitted} batches submitted, {_returned} returned, {_inFlight.Count} in flight");
-        batch.RunFollowUps();
+            _completed + _inFlight.Count == Submitted,
+            $"{Submitted} batches submitted, {_completed} returned, {_inFlight.Count} in flight");
+        batch.RunCallbacks();
         batch.Records.Clear();
         if (_spareBytes + batch.Records.Capacity > MaxSpareBytes) { return; } // A burst leaves many large batches.
         _spareBytes += batch.Records.Capacity;
@@ -78,7 +78,7 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
     }
 
     /// <summary>Frees the spare batches.</summary>
-    public void Rest()
+    public void ReleaseBuffers()
     {
         _spare.Clear();
         _spareBytes = 0;

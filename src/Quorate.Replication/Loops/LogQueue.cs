@@ -13,7 +13,7 @@ public sealed class LogQueue(NodeConfig config)
     private readonly Queue<LogBatch> _system = [];
     private readonly Queue<LogBatch>[] _data =
         [.. Enumerable.Range(0, config.Loops).Select(_ => new Queue<LogBatch>())];
-    private int _next;
+    private int _nextLoop;
 
     /// <summary>The number of waiting batches.</summary>
     public int Count { get; private set; }
@@ -29,20 +29,21 @@ public sealed class LogQueue(NodeConfig config)
     }
 
     /// <summary>Moves the batches for the next fsync into a list. The loops are served round-robin.</summary>
-    public void Take(List<LogBatch> taken)
+    public void DequeueForSync(List<LogBatch> batches)
     {
-        while (_system.Count > 0) { Move(_system, taken); }
-        for (long minLeft = Bytes - config.SyncBytes; Count > 0 && Bytes > minLeft; _next = (_next + 1) % _data.Length)
+        while (_system.Count > 0) { Move(_system, batches); }
+        for (long bytesToLeave = Bytes - config.SyncBytes; Count > 0 && Bytes > bytesToLeave; _nextLoop =
+            (_nextLoop + 1) % _data.Length)
         {
-            if (_data[_next].Count > 0) { Move(_data[_next], taken); }
+            if (_data[_nextLoop].Count > 0) { Move(_data[_nextLoop], batches); }
         }
     }
 
-    private void Move(Queue<LogBatch> from, List<LogBatch> taken)
+    private void Move(Queue<LogBatch> from, List<LogBatch> batches)
     {
         LogBatch batch = from.Dequeue();
         (Count, Bytes) = (Count - 1, Bytes - batch.Records.Bytes);
         Invariant.Holds(Count == 0 ? Bytes == 0 : Bytes >= 0, $"{Count} waiting batches have {Bytes} bytes");
-        taken.Add(batch);
+        batches.Add(batch);
     }
 }

@@ -21,21 +21,21 @@ internal sealed class LoopAssignment(ImmutableArray<ShardLoop> loops)
     /// </summary>
     public ShardLoop Assign(ShardId shard, KeyspaceList keyspaces)
     {
-        if (Of(shard) is { } known) { return known; }
+        if (Of(shard) is { } assigned) { return assigned; }
         int[] siblings = new int[loops.Length];
         foreach (ShardId sibling in keyspaces.Find(shard)?.AllShards ?? [])
         {
-            if (Of(sibling) is { } taken) { siblings[taken.Index]++; }
+            if (Of(sibling) is { } siblingLoop) { siblings[siblingLoop.Index]++; }
         }
 
-        ShardLoop loop = loops.Skip(1).MinBy(one => (siblings[one.Index], one.AssignedShards))!;
+        ShardLoop loop = loops.Skip(1).MinBy(candidate => (siblings[candidate.Index], candidate.AssignedShards))!;
         loop.AssignedShards++;
         _loops = _loops.Add(shard, loop);
         return loop;
     }
 
     /// <summary>Removes the assignment of a deleted shard, once the WAL has dropped its records.</summary>
-    public void Forget(ShardId shard)
+    public void Unassign(ShardId shard)
     {
         if (!_loops.TryGetValue(shard, out ShardLoop? loop)) { return; }
         Invariant.Holds(loop.AssignedShards > 0, $"loop {loop.Index} has {shard}, but counts no shard");

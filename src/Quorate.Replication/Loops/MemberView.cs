@@ -7,9 +7,9 @@ namespace Quorate.Replication;
 /// An immutable snapshot of the node-wide state that replicas need. The system loop (event loop 0) publishes a new view
 /// for each change, and each other loop keeps one view for a whole iteration.
 /// </summary>
-/// <param name="GivenUp">The members that a forced recovery declared permanently lost.</param>
+/// <param name="LostMembers">The members that a forced recovery declared permanently lost.</param>
 /// <param name="Directories">The data directory by which this member knows each peer.</param>
-internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary<NodeId, ulong> Directories)
+internal sealed record MemberView(LostMembersFile LostMembers, ImmutableSortedDictionary<NodeId, ulong> Directories)
 {
     /// <inheritdoc cref="NodeCore.Map"/>
     public ShardMap Map { get; init; } = ShardMap.Empty;
@@ -20,11 +20,11 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
     /// <summary>True once a graceful shutdown has begun.</summary>
     public bool IsStopping { get; init; }
 
-    /// <inheritdoc cref="NodeCore.IsHeldBack"/>
-    public bool IsHeldBack { get; init; }
+    /// <inheritdoc cref="NodeCore.IsCampaignBlocked"/>
+    public bool IsCampaignBlocked { get; init; }
 
-    /// <inheritdoc cref="NodeCore.AwaitsStandby"/>
-    public bool AwaitsStandby { get; init; }
+    /// <inheritdoc cref="NodeCore.AwaitsTakeoverCheck"/>
+    public bool AwaitsTakeoverCheck { get; init; }
 
     /// <summary>The state in the member's <see cref="StandbyFile"/>.</summary>
     public StandbyState Standby { get; init; }
@@ -42,10 +42,10 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
     public SpaceLevel Space { get; init; }
 
     /// <summary>The state of the agreed clock.</summary>
-    public ClockState Clock { get; init; } = new(Base: null, IsConfirmed: false, IsStarting: true);
+    public ClockState Clock { get; init; } = new(UnixOffset: null, IsConfirmed: false, IsStarting: true);
 
-    /// <inheritdoc cref="PeerHearing.Heard"/>
-    public ImmutableSortedDictionary<NodeId, long> Heard { get; init; } =
+    /// <inheritdoc cref="PeerLiveness.LivePeers"/>
+    public ImmutableSortedDictionary<NodeId, long> LivePeers { get; init; } =
         ImmutableSortedDictionary<NodeId, long>.Empty;
 
     /// <summary>The sizes that other members have reported for shards.</summary>
@@ -58,15 +58,15 @@ internal sealed record MemberView(GivenUpFile GivenUp, ImmutableSortedDictionary
     /// <summary>
     /// True if no frame may pass between this member and the peer, because a forced recovery declared one of them lost.
     /// </summary>
-    public bool Fences(NodeId peer) => GivenUp.By != NodeId.None || GivenUp.Members.Contains(peer);
+    public bool IsFenced(NodeId peer) => LostMembers.ReportedBy != NodeId.None || LostMembers.Members.Contains(peer);
 
     /// <summary>True if the peer is not fenced, and is known by this data directory.</summary>
     public bool Admits(NodeId peer, ulong directory) =>
-        !Fences(peer) && Directories.TryGetValue(peer, out ulong known) && known == directory;
+        !IsFenced(peer) && Directories.TryGetValue(peer, out ulong known) && known == directory;
 }
 
 /// <summary>What a leader needs from the <see cref="AgreedClock"/> to stamp an entry.</summary>
-/// <param name="Base">The agreed Unix time minus the monotonic time; null before the first tick.</param>
+/// <param name="UnixOffset">The agreed Unix time minus the monotonic time; null before the first tick.</param>
 /// <param name="IsConfirmed">See <see cref="AgreedClock.IsConfirmed"/>.</param>
 /// <param name="IsStarting">See <see cref="AgreedClock.IsStarting"/>.</param>
-internal readonly record struct ClockState(long? Base, bool IsConfirmed, bool IsStarting);
+internal readonly record struct ClockState(long? UnixOffset, bool IsConfirmed, bool IsStarting);

@@ -6,27 +6,27 @@ namespace Quorate.Replication;
 /// <remarks>Each counter has one writer, so no lock is needed. Each loop may exceed the limit by one chunk.</remarks>
 internal sealed class MoveBudget(int loops)
 {
-    private readonly long[] _taken = new long[loops];
-    private long _allowed;
+    private readonly long[] _consumed = new long[loops];
+    private long _granted;
 
     /// <summary>On the system loop: adds one tick's worth of tokens, up to a burst of one second.</summary>
     public void Tick(long bytesPerSecond, int ticksPerSecond) =>
-        _allowed = Math.Min(_allowed + (bytesPerSecond / ticksPerSecond), Taken() + bytesPerSecond);
+        _granted = Math.Min(_granted + (bytesPerSecond / ticksPerSecond), TotalConsumed() + bytesPerSecond);
 
     /// <summary>
     /// Takes tokens for a chunk if any are left. A large chunk causes a debt that delays the next one.
     /// </summary>
-    public bool TryTake(int loop, int bytes)
+    public bool TryConsume(int loop, int bytes)
     {
-        if (Taken() >= _allowed) { return false; }
-        _taken[loop] += bytes;
+        if (TotalConsumed() >= _granted) { return false; }
+        _consumed[loop] += bytes;
         return true;
     }
 
-    private long Taken()
+    private long TotalConsumed()
     {
         long sum = 0;
-        foreach (long bytes in _taken) { sum += bytes; }
+        foreach (long bytes in _consumed) { sum += bytes; }
         return sum;
     }
 }

@@ -44,7 +44,7 @@ internal sealed class Outbox(ShardLoop loop, ulong directory, bool isUrgent)
 
     private void Send(NodeId peer, ByteWriter frame)
     {
-        if (!loop.View.Fences(peer)) { loop.Host.Send(peer, frame.WrittenMemory, isUrgent); }
+        if (!loop.View.IsFenced(peer)) { loop.Host.Send(peer, frame.WrittenMemory, isUrgent); }
         frame.Clear(MaxKeptBytes);
     }
 }

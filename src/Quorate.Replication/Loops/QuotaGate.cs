@@ -16,16 +16,16 @@ internal sealed class QuotaGate(ShardLoop loop)
     private readonly Dictionary<ShardId, long> _totals = []; // Caches sharded keyspaces for at most one tick.
 
     /// <summary>What a replica adds to the size of its keyspace.</summary>
-    public static long ContentOf(Replica replica) => replica.Volume?.Size?.ContentBytes ?? replica.MeasureSize();
+    public static long ContentBytesOf(Replica replica) => replica.Volume?.Size?.ContentBytes ?? replica.MeasureSize();
 
     /// <summary>True if a command must be refused because of its keyspace's quota.</summary>
     /// <param name="replica">The replica that would admit the command.</param>
     /// <param name="request">The command. One that another member has admitted is never refused.</param>
-    /// <param name="waiting">The size of the commands that the replica has admitted and not applied yet.</param>
-    public bool Refuses(Replica replica, ProposeRequest request, long waiting) =>
+    /// <param name="pendingBytes">The size of the commands that the replica has admitted and not applied yet.</param>
+    public bool Refuses(Replica replica, ProposeRequest request, long pendingBytes) =>
         loop.Keyspaces.Find(replica.Shard) is { QuotaBytes: > 0, IsRestoring: false } keyspace && IsEnforced(replica)
-        && UsedAt(replica, keyspace) + waiting >= keyspace.QuotaBytes
-        && request.Identity is null && !HostCommand.Is(request.Command.Span)
+        && UsedBytes(replica, keyspace) + pendingBytes >= keyspace.QuotaBytes
+        && request.Identity is null && !HostCommand.IsHostCommand(request.Command.Span)
         && (replica.Machine.Transactions?.UrgencyOf(request.Command.Span) is { } urgency
             ? urgency == CommandUrgency.Ordinary && replica.Machine.Transactions.NeedsQuota(request.Command.Span)
             : replica.Machine.NeedsQuota(request.Command.Span));
@@ -34,21 +34,21 @@ internal sealed class QuotaGate(ShardLoop loop)
     /// Called after a replica has applied entries. If a leader has grown by a large part of the quota, its size is
     /// reported at once, because other members would otherwise admit too many writes.
     /// </summary>
-    public void Applied(Replica replica)
+    public void OnApplied(Replica replica)
     {
         if (loop.Keyspaces.Find(replica.Shard) is not { QuotaBytes: > 0 } keyspace) { return; }
         _totals.Remove(keyspace.Shard);
-        long content = ContentOf(replica); // This also updates the size that other loops read.
-        long growth = content - replica.ReportedContent;
+        long content = ContentBytesOf(replica); // This also updates the size that other loops read.
+        long growth = content - replica.ReportedContentSize;
         if (keyspace.HasOneShard || replica.Role != Role.Leader || growth < MinReportedGrowth) { return; }
-        int shards = keyspace.ShardsWhere(static role => role.HasSlots || role.KeepsFiles).Count();
+        int shards = keyspace.ShardsWhere(static role => role.HasSlots || role.StoresFiles).Count();
         if (shards == 0 || growth < keyspace.QuotaBytes / ReportsPerQuota / shards) { return; }
-        replica.ReportedContent = content;
+        replica.ReportedContentSize = content;
         loop.ReportLoadNow();
     }
 
     /// <summary>Drops the cached totals, because sizes may have changed.</summary>
-    public void Forget() => _totals.Clear();
+    public void InvalidateTotals() => _totals.Clear();
 
     /// <summary>True if this gate enforces the quota for the replica's state machine.</summary>
     public bool IsEnforced(Replica replica) => !replica.Machine.HasQuotaAlarm && loop.Level >= FeatureLevel.HostQuotas;
@@ -56,14 +56,14 @@ internal sealed class QuotaGate(ShardLoop loop)
     /// <summary>The size of a keyspace.</summary>
     public long TotalOf(Keyspace keyspace)
     {
-        if (_totals.TryGetValue(keyspace.Shard, out long known)) { return known; }
+        if (_totals.TryGetValue(keyspace.Shard, out long cached)) { return cached; }
         (long sum, long largest) = (0, 0);
         foreach (ShardId shard in keyspace.AllShards)
         {
             ShardRole role = keyspace.RoleOf(shard);
             if (role.IsRedundant) { largest = Math.Max(largest, loop.SizeOf(shard)); }
-            else if (role.KeepsFiles) { sum += loop.Volumes.SizeOf(shard).ContentBytes; }
-            else if (!role.IsPlanned) { sum += loop.SizeOf(shard); }
+            else if (role.StoresFiles) { sum += loop.Volumes.SizeOf(shard).ContentBytes; }
+            else if (!role.IsPendingSplit) { sum += loop.SizeOf(shard); }
         }
 
         return _totals[keyspace.Shard] = sum + largest;
@@ -71,7 +71,7 @@ internal sealed class QuotaGate(ShardLoop loop)
 
     // For a site (an independent full copy of a keyspace), the quota covers that site plus the keyspace's first shard,
     // which holds the streams.
-    private long UsedAt(Replica replica, Keyspace keyspace) =>
+    private long UsedBytes(Replica replica, Keyspace keyspace) =>
         !keyspace.HasOneShard && !keyspace.DataRole.IsRedundant ? TotalOf(keyspace)
         : replica.MeasureSize() + (replica.Shard == keyspace.Shard ? 0 : loop.SizeOf(keyspace.Shard));
 }

@@ -13,61 +13,68 @@ internal sealed class Scrubber(ShardLoop loop)
 
     // The shards of the current pass over all replicas.
     private ShardId[] _pass = [];
-    private int _next; // The shard of _pass that is being scrubbed.
-    private bool _hasBegunNext;
+    private int _passIndex; // The shard of _pass that is being scrubbed.
+    private bool _hasBegunShard;
     private bool _isRunning;
     private ShardId? _urgent;
     private long _nextPassTick;
     // The token bucket of the rate limit.
-    private long _allowance; // In thousandths of a byte; negative if a job read more than it was asked to.
+    private long _tokens; // In thousandths of a byte; negative if a job read more than it was asked to.
 
     /// <summary>Reads all tables of a shard before all others, and without a limit on the rate.</summary>
     public void ScrubNow(ShardId shard)
     {
         if (_urgent is not null || loop.Find(shard) is not { } replica) { return; }
-        (_urgent, _hasBegunNext) = (shard, false); // The pass starts its current shard again.
+        (_urgent, _hasBegunShard) = (shard, false); // The pass starts its current shard again.
         replica.Engine.BeginScrub();
     }
 
     /// <summary>Starts the next scrub job if the rate limit allows it.</summary>
-    /// <param name="sharers">The number of loops that share the rate.</param>
-    public void Tick(int sharers)
+    /// <param name="activeLoops">The number of loops that share the rate.</param>
+    public void Tick(int activeLoops)
     {
         if (_urgent is { } urgent)
         {
             if (_isRunning) { return; }
-            if (Readable(urgent) is { } one && one.Engine.NextScrub(SliceBytes) is { } job) { Run(one, job); }
+            if (FindScrubbable(urgent) is { } target && target.Engine.NextScrub(SliceBytes) is { } job)
+            {
+                Run(target, job);
+            }
             else { _urgent = null; }
             return;
         }
 
         long rate = loop.Config.ScrubBytesPerSecond;
         if (rate == 0) { return; }
-        long earned = Math.Max(1, rate * loop.Config.TickMilliseconds / sharers);
-        _allowance = Math.Min(SliceBytes * 1000, _allowance + earned);
-        if (!_isRunning && _allowance >= Math.Min(SliceBytes, rate) * 1000 && loop.Age >= _nextPassTick) { Continue(); }
+        long earned = Math.Max(1, rate * loop.Config.TickMilliseconds / activeLoops);
+        _tokens = Math.Min(SliceBytes * 1000, _tokens + earned);
+        if (!_isRunning && _tokens >= Math.Min(SliceBytes, rate) * 1000 && loop.TicksWithSkips >= _nextPassTick)
+        {
+            ContinuePass();
+        }
     }
 
     /// <summary>True while a pass is in progress. Any thread may read it.</summary>
     public bool IsInPass { get; private set; }
 
-    private Replica? Readable(ShardId shard) => loop.Find(shard) is { IsBlank: false, Damage: null } one ? one : null;
+    private Replica? FindScrubbable(
+        ShardId shard) => loop.Find(shard) is { IsBlank: false, Damage: null } target ? target : null;
 
-    private void Continue()
+    private void ContinuePass()
     {
         if (_pass.Length == 0) { _pass = [.. loop.Replicas.Select(static replica => replica.Shard)]; }
-        for (IsInPass = true; _next < _pass.Length; (_next, _hasBegunNext) = (_next + 1, false))
+        for (IsInPass = true; _passIndex < _pass.Length; (_passIndex, _hasBegunShard) = (_passIndex + 1, false))
         {
-            if (Readable(_pass[_next]) is not { } replica) { continue; }
-            if (!_hasBegunNext) { replica.Engine.BeginScrub(); }
-            _hasBegunNext = true;
+            if (FindScrubbable(_pass[_passIndex]) is not { } replica) { continue; }
+            if (!_hasBegunShard) { replica.Engine.BeginScrub(); }
+            _hasBegunShard = true;
             if (replica.Engine.NextScrub(SliceBytes) is not { } job) { continue; }
             Run(replica, job);
             return;
         }
 
-        (_pass, _next, IsInPass) = ([], 0, false);
-        _nextPassTick = loop.Age + loop.Config.ScrubTicks;
+        (_pass, _passIndex, IsInPass) = ([], 0, false);
+        _nextPassTick = loop.TicksWithSkips + loop.Config.ScrubTicks;
     }
 
     private void Run(Replica replica, EngineJob job)
@@ -75,29 +82,29 @@ internal sealed class Scrubber(ShardLoop loop)
         _isRunning = true;
         StorageEngine engine = replica.Engine;
         replica.Run(new FileJob(
-            $"{replica.Shard} {job.Name}", job.Run, failure => Finished(replica, engine, job, failure)));
+            $"{replica.Shard} {job.Name}", job.Run, failure => OnJobFinished(replica, engine, job, failure)));
     }
 
-    private void Finished(Replica replica, StorageEngine engine, EngineJob job, Exception? failure)
+    private void OnJobFinished(Replica replica, StorageEngine engine, EngineJob job, Exception? failure)
     {
         _isRunning = false;
         long before = engine.ScrubbedBytes;
         engine.Complete(job, failed: failure is not null);
         long bytes = engine.ScrubbedBytes - before;
-        _allowance -= bytes * 1000;
+        _tokens -= bytes * 1000;
         if (failure is not (null or DiskException or CorruptFileException)) { throw failure; }
-        if (!replica.Scrubbed(engine, bytes, isGood: failure is null) || failure is null) { return; }
+        if (!replica.RecordScrub(engine, bytes, isIntact: failure is null) || failure is null) { return; }
         loop.Report(replica.Shard, "scrub-found", $"reason=\"{failure.Message}\"");
 
         // A member without peers continues with what it can read. The next pass shows whether a failed disk recovered.
         if (failure is not CorruptFileException damage) { return; }
         if (!loop.View.HasPeers)
         {
-            replica.NoteLastingDamage();
+            replica.MarkUnrepairable();
             return;
         }
 
-        Probes.ScrubFound.Hit();
-        loop.FoundDamage(replica, damage, canContinue: true);
+        Probes.ScrubFoundDamage.Hit();
+        loop.MarkDamaged(replica, damage, canContinue: true);
     }
 }

@@ -8,11 +8,11 @@ namespace Quorate.Replication;
 public sealed partial class ShardLoop
 {
     /// <summary>Handles corruption that a reader has found. A member without peers keeps serving what it can.</summary>
-    internal void Damaged(ShardId shard, CorruptFileException damage)
+    internal void OnReadCorruption(ShardId shard, CorruptFileException damage)
     {
         if (Find(shard) is not { IsBlank: false } replica || !replica.Uses(damage.FilePath)) { return; }
-        if (View.HasPeers) { FoundDamage(replica, damage, canContinue: true); }
-        else { replica.NoteLastingDamage(); }
+        if (View.HasPeers) { MarkDamaged(replica, damage, canContinue: true); }
+        else { replica.MarkUnrepairable(); }
     }
 
     /// <summary>
@@ -22,11 +22,11 @@ public sealed partial class ShardLoop
     /// <param name="damage">The corruption that was found.</param>
     /// <param name="canContinue">False if the replica's state is wrong, or it cannot apply further entries.</param>
     /// <exception cref="CorruptFileException">The member has no peer that could repair the replica.</exception>
-    internal void FoundDamage(Replica replica, CorruptFileException damage, bool canContinue)
+    internal void MarkDamaged(Replica replica, CorruptFileException damage, bool canContinue)
     {
         if (!View.HasPeers) { throw damage; }
         if (replica.Damage is null) { ReportDamage(replica.Shard, damage.Message); }
-        replica.NoteDamage(damage, canContinue);
+        replica.MarkDamaged(damage, canContinue);
     }
 
     internal void ReportDamage(ShardId shard, string damage)
@@ -48,15 +48,15 @@ public sealed partial class ShardLoop
         {
             replica.ApplySlice(Config.SliceBytes, time);
         }
-        catch (Exception defect)
-            when (replica.IsRestored && replica.Shard != ShardId.First && MalformedRecord.MayCause(defect))
+        catch (Exception failure)
+            when (replica.IsRestored && replica.Shard != ShardId.First && MalformedRecord.MayCause(failure))
         {
-            string reason = $"{defect.GetType().Name}: {defect.Message}".Replace('"', '\'').ReplaceLineEndings(" ");
+            string reason = $"{failure.GetType().Name}: {failure.Message}".Replace('"', '\'').ReplaceLineEndings(" ");
             ReportAlarming(
                 replica.Shard, "replica-damaged",
                 $"reason=\"a command failed in a restored keyspace, whose backup may have had invalid records "
                 + $"({reason})\" next=\"if the keyspace stays unavailable, delete it and restore another backup\"");
-            replica.NoteDamage(new(replica.Directory, 0, reason), canContinue: false);
+            replica.MarkDamaged(new(replica.Directory, 0, reason), canContinue: false);
         }
     }
 
@@ -79,44 +79,44 @@ public sealed partial class ShardLoop
         }
 
         if (_applies.IsEmpty) { return; }
-        long began = _budget.Begin();
+        long start = _budget.Begin();
         do
         {
-            Visit(_applies.Take());
-            long ended = _budget.ReadClock();
-            _applies.Charge(ended - began);
-            began = ended;
+            Visit(_applies.Dequeue());
+            long end = _budget.ReadClock();
+            _applies.Charge(end - start);
+            start = end;
         }
-        while (!_applies.IsEmpty && !_budget.IsSpent);
-        IsBusy |= _budget.IsSpent;
+        while (!_applies.IsEmpty && !_budget.IsExhausted);
+        IsBusy |= _budget.IsExhausted;
     }
 
     private void Visit(Replica replica)
     {
         try
         {
-            replica.PrefetchFor();
+            replica.PrefetchAppended();
             if (replica.HasCommitted)
             {
                 ApplySlice(replica, _budget);
-                IsBusy |= _budget.IsSpent;
+                IsBusy |= _budget.IsExhausted;
             }
 
-            Quota.Applied(replica);
-            if (replica.FindDivergence() is { } difference) { FoundDamage(replica, difference, canContinue: false); }
+            Quota.OnApplied(replica);
+            if (replica.FindDivergence() is { } difference) { MarkDamaged(replica, difference, canContinue: false); }
         }
         catch (CorruptFileException damage)
         {
-            FoundDamage(replica, damage, canContinue: false);
+            MarkDamaged(replica, damage, canContinue: false);
         }
 
-        if (replica.IsDueForReplacement && !replica.AwaitsReplacement) { AskForReplacement(replica); }
+        if (replica.IsDueForReplacement && !replica.AwaitsReplacement) { RequestReplacement(replica); }
     }
 
-    private void AskForReplacement(Replica replica)
+    private void RequestReplacement(Replica replica)
     {
         replica.AwaitsReplacement = true;
-        if (IsSystem) { _member.Replace(replica); }
-        else { Note(() => _member.Control(() => _member.Replace(replica))); }
+        if (IsSystem) { _member.ReplaceDamaged(replica); }
+        else { RunOnSystemLoop(() => _member.RunInControlTurn(() => _member.ReplaceDamaged(replica))); }
     }
 }

@@ -23,7 +23,7 @@ public sealed partial class ShardLoop
     public bool Receive(NodeId from, ReadOnlyMemory<byte> frame)
     {
         if (frame.Length < PeerFrame.HeaderBytes) { return false; }
-        ulong directory = PeerFrame.DirectoryOf(frame.Span);
+        ulong directory = PeerFrame.ReadDirectoryId(frame.Span);
         if (!(IsSystem ? _member.Peers.Admit(from, directory) : View.Admits(from, directory))) { return true; }
         frame = frame[PeerFrame.HeaderBytes..];
         while (!frame.IsEmpty)
@@ -42,7 +42,7 @@ public sealed partial class ShardLoop
     public void Disconnected(NodeId peer)
     {
         if (IsSystem) { _member.Peers.Disconnected(peer); }
-        foreach (Replica replica in Sleep.Awake) { replica.Disconnected(peer); }
+        foreach (Replica replica in Sleep.Awake) { replica.OnDisconnected(peer); }
     }
 
     /// <summary>Returns the frame that takes the next item for a peer.</summary>
@@ -61,22 +61,26 @@ public sealed partial class ShardLoop
     private bool ReceiveForShard(NodeId from, ShardId shard, PeerItem item, ReadOnlyMemory<byte> body)
     {
         // The system loop also takes the items for shards that have no replica here.
-        if (!_replicas.TryGetValue(shard, out Replica? known) && (!IsSystem || _member.Has(shard))) { return true; }
-        Replica? replica = known is { IsTombstoned: false } ? known : null;
+        if (!_replicas.TryGetValue(shard, out Replica? existing) && (!IsSystem || _member.HasReplica(shard)))
+        {
+            return true;
+        }
+
+        Replica? replica = existing is { IsTombstoned: false } ? existing : null;
         switch (item)
         {
             case PeerItem.Raft:
                 var reader = new ByteReader(body.Span);
                 if (!RaftMessageCodec.TryDecode(ref reader, out RaftMessage? message)) { return false; }
                 if (!reader.AtEnd) { return false; }
-                (known ?? _member.JoinFor(message))?.Step(message, from);
+                (existing ?? _member.CreateReplicaFor(message))?.Step(message, from);
                 return true;
 
             case PeerItem.Forward:
                 _received.Clear();
                 if (!PeerFrame.TryReadForward(body, out _, _received, out int level)) { return false; }
                 RaiseLevel(level);
-                replica?.Forwarded(from, _received);
+                replica?.OnForwarded(from, _received);
                 _received.Clear(); // It refers to the frame.
                 return true;
 
@@ -88,30 +92,30 @@ public sealed partial class ShardLoop
                 }
 
                 RaiseLevel(level);
-                replica?.Forwarded(from, header, _received);
+                replica?.OnForwarded(from, header, _received);
                 _received.Clear();
                 return true;
 
             case PeerItem.ForwardRefused:
                 _receivedSequences.Clear();
                 if (!PeerFrame.TryReadForwardRefused(body.Span, out _, _receivedSequences)) { return false; }
-                replica?.ForwardRefused(_receivedSequences);
+                replica?.OnForwardRefused(_receivedSequences);
                 return true;
 
             case PeerItem.SnapshotOffer:
                 if (!PeerFrame.TryReadOffer(body.Span, out SnapshotOffer? offer) || offer is null) { return false; }
-                if (IsSystem) { replica ??= _member.Join(shard, offer.To, offer.Machine); }
-                replica?.SnapshotOffered(from, offer);
+                if (IsSystem) { replica ??= _member.CreateJoiningReplica(shard, offer.To, offer.Machine); }
+                replica?.OnSnapshotOffer(from, offer);
                 return true;
 
             case PeerItem.SnapshotChunk:
                 if (!PeerFrame.TryReadChunk(body, out SnapshotChunk chunk)) { return false; }
-                replica?.SnapshotChunkReceived(chunk);
+                replica?.OnSnapshotChunk(chunk);
                 return true;
 
             case PeerItem.SnapshotProgress:
                 if (!PeerFrame.TryReadProgress(body.Span, out SnapshotProgress progress)) { return false; }
-                replica?.SnapshotProgressed(progress);
+                replica?.OnSnapshotProgress(progress);
                 return true;
 
             default:

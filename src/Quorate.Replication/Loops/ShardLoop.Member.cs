@@ -32,7 +32,7 @@ public sealed partial class ShardLoop
     internal NodeVolumes Volumes => _member.VolumeHost;
 
     /// <summary>The wall-clock time on which the voters agree, as of the last tick; 0 before the first.</summary>
-    internal long UnixMilliseconds => Now > 0 && View.Clock.Base is { } known ? Milliseconds + known : 0;
+    internal long UnixMilliseconds => Now > 0 && View.Clock.UnixOffset is { } offset ? Milliseconds + offset : 0;
 
     /// <summary>
     /// The agreed time for a new entry. It includes any suspension of the machine since the last tick.
@@ -45,7 +45,7 @@ public sealed partial class ShardLoop
     /// <summary>
     /// True while a leader must not timestamp an entry, because the member is still polling the clocks.
     /// </summary>
-    internal bool AwaitsTime => Level >= FeatureLevel.AgreedTime && (View.Clock.IsStarting || Now == 0);
+    internal bool AwaitsAgreedTime => Level >= FeatureLevel.AgreedTime && (View.Clock.IsStarting || Now == 0);
 
     /// <summary>The size of the logs in memory, on all loops.</summary>
     internal long LogBytes => _member.Replicas.Sum(static replica => replica.LogBytes);
@@ -56,38 +56,41 @@ public sealed partial class ShardLoop
     internal long MovedBytes { get; set; }
 
     /// <summary>Switches to a newer view, and acts on what has changed.</summary>
-    internal void Adopt(MemberView view)
+    internal void UpdateView(MemberView view)
     {
         MemberView old = View;
         if (ReferenceEquals(old, view)) { return; }
         View = view;
-        if (!IsSystem) { Hearing.Follow(view.Heard); }
-        if (old.ReportedSizes != view.ReportedSizes) { Quota.Forget(); }
+        if (!IsSystem) { Liveness.CopyFrom(view.LivePeers); }
+        if (old.ReportedSizes != view.ReportedSizes) { Quota.InvalidateTotals(); }
         bool movesDeadlines = (old.Level, old.Standby, old.DiskNearlyFull, old.Space)
             != (view.Level, view.Standby, view.DiskNearlyFull, view.Space);
-        if (movesDeadlines) { Sleep.EndQuiet(); }
-        if (old.IsHeldBack && !view.IsHeldBack)
+        if (movesDeadlines) { Sleep.ForceFullTick(); }
+        if (old.IsCampaignBlocked && !view.IsCampaignBlocked)
         {
             foreach (Replica replica in Replicas) { replica.AllowCampaigns(); }
         }
 
         // A full disk triggers the transfers only once here, so that leadership does not rotate endlessly if the other
         // disks are full too.
-        if ((view.IsStopping && !old.IsStopping) || (view.DiskNearlyFull && !old.DiskNearlyFull)) { HandAllOver(); }
+        if ((view.IsStopping && !old.IsStopping) || (view.DiskNearlyFull && !old.DiskNearlyFull))
+        {
+            TransferAllLeaderships();
+        }
     }
 
     /// <summary>Called on the system loop: runs an action on this loop, after those that were sent before.</summary>
-    internal void Send(Action action)
+    internal void RunOnLoop(Action action)
     {
         if (IsSystem) { action(); }
         else { Host.Post(action); }
     }
 
     /// <summary>Runs an action on the system loop, which may be later.</summary>
-    internal void Note(Action note)
+    internal void RunOnSystemLoop(Action action)
     {
-        if (IsSystem || _member.ControlTurns.IsAtRest) { note(); }
-        else { _member.SystemLoop.Host.Post(note); }
+        if (IsSystem || _member.ControlTurns.AreDataLoopsPaused) { action(); }
+        else { _member.SystemLoop.Host.Post(action); }
     }
 
     /// <summary>
@@ -97,71 +100,73 @@ public sealed partial class ShardLoop
     {
         if (level <= Level) { return; }
         if (!IsSystem) { _learnedLevel = level; }
-        Sleep.EndQuiet();
-        Note(() => _member.Level = Math.Max(_member.Level, level));
+        Sleep.ForceFullTick();
+        RunOnSystemLoop(() => _member.Level = Math.Max(_member.Level, level));
     }
 
     /// <summary>
     /// Notifies the member that the replica has become the leader, or that its membership has changed.
     /// </summary>
-    internal void MembersChanged(Replica replica) => Note(() => _member.MembersChanged(replica.Shard));
+    internal void MembersChanged(Replica replica) => RunOnSystemLoop(() => _member.MembersChanged(replica.Shard));
 
     /// <summary>Notifies the member that the replica has applied its own removal.</summary>
-    internal void HasLeft(Replica replica)
+    internal void OnReplicaRemoved(Replica replica)
     {
-        Reconsider(replica.Shard);
+        RequestReconcile(replica.Shard);
         Host.Published(replica.Shard); // Watchers find out that there will be no more changes.
     }
 
     /// <summary>Asks the node to compare a shard with the map again, because a replica here has changed.</summary>
-    internal void Reconsider(ShardId shard) => Note(() => _member.Reconciler.Note(shard));
+    internal void RequestReconcile(
+        ShardId shard) => RunOnSystemLoop(() => _member.Reconciler.ScheduleComparison(shard));
 
     /// <summary>Asks for <see cref="NodeCore.Reclaim"/> of a shard that may be on another loop.</summary>
-    internal void Reclaim(ShardId shard) => Note(() => _member.Reclaim(shard, ValueErasure.Large));
+    internal void Reclaim(ShardId shard) => RunOnSystemLoop(() => _member.Reclaim(shard, ValueErasure.Large));
 
     /// <summary>
     /// Registers a standby replica (a non-voting one in another region) whose <see cref="StandbyGate"/> holds back an
     /// entry until another shard has applied more entries.
     /// </summary>
-    internal void AwaitOthers(ShardId shard) => Note(() => _member.Standby.Await(shard));
+    internal void AwaitOtherShards(ShardId shard) => RunOnSystemLoop(() => _member.Standby.RecordBlocked(shard));
 
     /// <summary>Queries other standby members for the progress of the shards that such a gate waits for.</summary>
-    internal void AskRegion(ShardId shard, FactQuestion[] questions) =>
-        Note(() => Array.ForEach(questions, question => _member.Standby.Questions.Ask(shard, question)));
+    internal void QueryStandbyMembers(ShardId shard, DependencyQuery[] questions) =>
+        RunOnSystemLoop(() => Array.ForEach(questions, question => _member.Standby.Queries.SendQuery(shard, question)));
 
     /// <summary>Retries the gates of a standby member, because a replica has applied more entries.</summary>
-    internal void ReopenGates()
+    internal void RetryStandbyGates()
     {
-        if (View.Standby != StandbyState.None) { Note(_member.Standby.ReopenGates); }
+        if (View.Standby != StandbyState.None) { RunOnSystemLoop(_member.Standby.ReopenGates); }
     }
 
     /// <inheritdoc cref="NodeCore.Peek"/>
     internal Replica? Peek(ShardId shard) => _member.Peek(shard);
 
     /// <inheritdoc cref="PlacementRunner.ReportLoadNow"/>
-    internal void ReportLoadNow() => Note(() => _member.Runner?.ReportLoadNow());
+    internal void ReportLoadNow() => RunOnSystemLoop(() => _member.Runner?.ReportLoadNow());
 
     /// <summary>Notes that a command was refused because the disk is nearly full.</summary>
-    internal void RefusedForSpace() => _member.HasRefusedForSpace = true;
+    internal void RecordNoSpaceRejection() => _member.HasRefusedForSpace = true;
 
     /// <summary>Publishes a changed map. The shard that stores the map calls it.</summary>
     internal void MapPublished(ShardMap map) => _member.MapPublished(map);
 
-    /// <summary>For the cluster group: see <see cref="PlacementRunner.ShareVotes"/>.</summary>
-    internal bool ShareVotes(Replica keeper, NodeId with = default, NodeId without = default) =>
-        _member.Runner is { } runner && Map.Placements is { } table && runner.ShareVotes(keeper, table, with, without);
+    /// <summary>For the cluster group: see <see cref="PlacementRunner.RebalanceVotes"/>.</summary>
+    internal bool ShareVotes(Replica mapReplica, NodeId with = default, NodeId without = default) =>
+        _member.Runner is { } runner && Map.Placements is { } table
+            && runner.RebalanceVotes(mapReplica, table, with, without);
 
     /// <summary>True if a snapshot chunk may be sent now. Shards that all members hold are not rate-limited.</summary>
-    internal bool MaySend(ShardId shard, int bytes) =>
-        Config.Placement is null || Map.Placements?.Find(shard) is not { Copies: > 0 }
-        || _member.Moves.TryTake(Index, bytes);
+    internal bool MaySendSnapshotChunk(ShardId shard, int bytes) =>
+        Config.Placement is null || Map.Placements?.Find(shard) is not { ReplicationFactor: > 0 }
+        || _member.Moves.TryConsume(Index, bytes);
 
     /// <summary>
     /// True if other members can take over the commands of a replica that has left. Commands for the cluster group fail
     /// instead, because the protocol front ends build their replies from this node's map, which a removed member no
     /// longer receives.
     /// </summary>
-    internal bool ContinuesElsewhere(ShardId shard) => shard != ShardId.Cluster && !Keyspaces.IsDeleted(shard);
+    internal bool CanHandOffCommands(ShardId shard) => shard != ShardId.Cluster && !Keyspaces.IsDeleted(shard);
 
     /// <summary>The size of a shard's replica on this member, or else the size that another one has reported.</summary>
     internal long SizeOf(ShardId shard) => _member.Peek(shard) is { IsBlank: false } replica
@@ -170,13 +175,14 @@ public sealed partial class ShardLoop
 
     // No election will happen while the member waits to rule out a takeover by the standby region, so a request fails
     // at once.
-    private bool AwaitsTakeoverCheck(ShardId shard) => View.AwaitsStandby && Find(shard) is { Leader.IsNone: true };
+    private bool AwaitsTakeoverCheck(
+        ShardId shard) => View.AwaitsTakeoverCheck && Find(shard) is { Leader.IsNone: true };
 
     // The session knows a shard that this node does not know, so the requested one may have moved or been deleted.
     private void ReadMapFirst(ReadRequest request)
     {
         request.Level = ReadLevel.Linearizable;
-        Note(() => _member.SystemLoop.Read(new MapRead(this, request) { Shard = _member.Map.Keeper }));
+        RunOnSystemLoop(() => _member.SystemLoop.Read(new MapRead(this, request) { Shard = _member.Map.MapShard }));
     }
 
     private sealed class MapRead(ShardLoop loop, ReadRequest request) : ReadRequest
@@ -184,7 +190,7 @@ public sealed partial class ShardLoop
         public override void Complete(RequestOutcome outcome, IReadView? view)
         {
             view?.Dispose();
-            loop.Send(() =>
+            loop.RunOnLoop(() =>
             {
                 if (outcome != RequestOutcome.Done) { request.Complete(outcome, null); }
                 else if (loop.Keyspaces.IsDeleted(request.Shard)) { request.Complete(RequestOutcome.NoShard, null); }

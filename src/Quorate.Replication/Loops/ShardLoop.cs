@@ -17,12 +17,12 @@ public sealed partial class ShardLoop
     // Invariant: each replica here has this loop as its owner, until Close empties the table.
     private readonly Dictionary<ShardId, Replica> _replicas = [];
     private readonly Dictionary<ShardId, UsedNumbers> _departed = [];
-    private readonly List<Replica> _noted = [];
+    private readonly List<Replica> _statusChanged = [];
     private readonly ApplyQueue _applies = new();
     private readonly TurnBudget _budget;
     private List<Replica> _dirty = [];
     private List<Replica> _dirtySpare = [];
-    private ulong _streams;
+    private ulong _uniqueIdCount;
     private long _trimmedAt;
     private bool _isInTurn;
     private bool _isClosed;
@@ -37,7 +37,7 @@ public sealed partial class ShardLoop
         DataLog = new(host, index, isSystem: false);
         _urgent = new(this, member.DirectoryId, isUrgent: true);
         _bulk = new(this, member.DirectoryId, isUrgent: false);
-        (Hearing, Sleep, Scrubber, Quota) = (new(this), new(this), new(this), new(this));
+        (Liveness, Sleep, Scrubber, Quota) = (new(this), new(this), new(this), new(this));
         (Cleanup, FirstElections, WriteMemory, Windows) = (new(this), new(this), new(Config), new(this));
     }
 
@@ -63,7 +63,8 @@ public sealed partial class ShardLoop
     /// <summary>
     /// True if the node is stopping, and the loop has no leadership to transfer and no batch in flight.
     /// </summary>
-    public bool IsReadyToStop => View.IsStopping && IsLogIdle && !Replicas.Any(static one => one.HoldsLeadership);
+    public bool IsReadyToStop =>
+        View.IsStopping && IsLogIdle && !Replicas.Any(static replica => replica.CanTransferLeadership);
 
     /// <summary>
     /// True if the last flush used up its time budget, so that a caller that runs the loop inline should hand it to
@@ -85,7 +86,7 @@ public sealed partial class ShardLoop
     /// <see cref="Now"/> plus the ticks that a test has skipped. Periodic work uses this clock. Timeouts do not,
     /// because no peer could answer during a skip.
     /// </summary>
-    internal long Age { get; private set; }
+    internal long TicksWithSkips { get; private set; }
 
     /// <summary>The node's monotonic clock as of the last tick.</summary>
     internal long Milliseconds { get; private set; }
@@ -105,9 +106,9 @@ public sealed partial class ShardLoop
 
     internal LogLane DataLog { get; }
 
-    internal PeerHearing Hearing { get; }
+    internal PeerLiveness Liveness { get; }
 
-    internal SleepWatch Sleep { get; }
+    internal SleepScheduler Sleep { get; }
 
     internal Scrubber Scrubber { get; }
 
@@ -139,7 +140,7 @@ public sealed partial class ShardLoop
     {
         _isInTurn = true;
         TurnMilliseconds = Host.Milliseconds;
-        Adopt(_member.View);
+        UpdateView(_member.View);
     }
 
     /// <summary>Advances the loop and its replicas by one tick.</summary>
@@ -151,22 +152,23 @@ public sealed partial class ShardLoop
     {
         Now++;
         long age = Now + (Host.SkippedMilliseconds / Config.TickMilliseconds);
-        if (age > Age + 1) { Sleep.EndQuiet(); }
-        Age = age;
+        if (age > TicksWithSkips + 1) { Sleep.ForceFullTick(); }
+        TicksWithSkips = age;
         Milliseconds = milliseconds;
         if (IsSystem) { _member.BeginTick(unixMilliseconds); }
-        Quota.Forget();
+        Quota.InvalidateTotals();
         FirstElections.Tick();
         Sleep.Tick();
         WriteMemory.Tick(_member.Loops);
-        if (WriteMemory.IsShort) { Sleep.EndQuiet(); }
+        if (WriteMemory.IsUnderPressure) { Sleep.ForceFullTick(); }
         Windows.Tick();
         Cleanup.Tick();
         if (IsSystem) { _member.EndTick(); }
-        if (View.IsStopping && Now % Config.Raft.HeartbeatTicks == 0) { HandAllOver(); } // A successor may have died.
-        Scrubber.Tick(ScrubSharers());
-        if (Age - _trimmedAt < 60L * Config.Raft.ElectionTicks) { return; }
-        _trimmedAt = Age;
+        // A successor may have died.
+        if (View.IsStopping && Now % Config.Raft.HeartbeatTicks == 0) { TransferAllLeaderships(); }
+        Scrubber.Tick(CountScrubbingLoops());
+        if (TicksWithSkips - _trimmedAt < 60L * Config.Raft.ElectionTicks) { return; }
+        _trimmedAt = TicksWithSkips;
         PayloadPool.Trim();
         _applies.Trim();
     }
@@ -175,12 +177,12 @@ public sealed partial class ShardLoop
     public void Propose(ProposeRequest request)
     {
         Invariant.Holds(
-            !HostCommand.Is(request.Command.Span) || RestoreStep.Is(request.Command.Span),
+            !HostCommand.IsHostCommand(request.Command.Span) || RestoreStep.IsRestoreStep(request.Command.Span),
             $"a command for {request.Shard} is one of the host's");
-        if (request.Identity is { } guest) { RaiseLevel(FeatureLevel.FloorOf(guest.Level)); }
+        if (request.Identity is { } identity) { RaiseLevel(FeatureLevel.FloorOf(identity.Level)); }
         Replica? replica = _replicas.GetValueOrDefault(request.Shard);
         if (View.IsStopping) { request.Complete(RequestOutcome.Stopping, default); }
-        else if (replica?.AwaitsLock(Keyspaces) == true && !replica.ChangesAccess(request.Command.Span))
+        else if (replica?.AwaitsAuthEnable(Keyspaces) == true && !replica.ChangesAccess(request.Command.Span))
         {
             request.Reject(RequestOutcome.NoShard);
         }
@@ -205,7 +207,10 @@ public sealed partial class ShardLoop
             request.Complete(RequestOutcome.NoLeader, null);
         }
         else if (request.Level.Seen is { } seen && seen.IsAheadOf(Keyspaces)) { ReadMapFirst(request); }
-        else if (!isDeleted && Find(request.Shard) is { } one && !one.AwaitsLock(Keyspaces)) { one.Read(request); }
+        else if (!isDeleted && Find(request.Shard) is { } replica && !replica.AwaitsAuthEnable(Keyspaces))
+        {
+            replica.Read(request);
+        }
         else { request.Complete(RequestOutcome.NoShard, null); }
     }
 
@@ -225,7 +230,7 @@ public sealed partial class ShardLoop
     public bool Flush()
     {
         if (IsSystem) { _member.RunControllers(); }
-        List<Replica> dirty = TakeDirty();
+        List<Replica> dirty = DrainDirty();
         Visits += dirty.Count;
         Collect(dirty, SystemLog);
         Collect(dirty, DataLog);
@@ -233,19 +238,19 @@ public sealed partial class ShardLoop
         Apply(dirty);
         SendFrames();
         _isInTurn = false;
-        return _dirty.Count > 0 || !_applies.IsEmpty || (IsSystem && _member.HasNews);
+        return _dirty.Count > 0 || !_applies.IsEmpty || (IsSystem && _member.HasControllerWork);
     }
 
     /// <summary>Adds the statuses that may have changed since the last call; null for a shard that has left.</summary>
-    public void TakeStatuses(ICollection<(ShardId Shard, ShardStatus? Status)> changed)
+    public void DrainChangedStatuses(ICollection<(ShardId Shard, ShardStatus? Status)> changed)
     {
-        foreach (Replica replica in _noted)
+        foreach (Replica replica in _statusChanged)
         {
-            replica.IsNoted = false;
+            replica.IsStatusDirty = false;
             changed.Add((replica.Shard, Find(replica.Shard)?.Status()));
         }
 
-        _noted.Clear();
+        _statusChanged.Clear();
     }
 
     /// <summary>Finds one of this loop's replicas, unless it is a tombstone.</summary>
@@ -262,10 +267,10 @@ public sealed partial class ShardLoop
         ReplicaCount++;
         replica.AfterOpen();
         MembersChanged(replica);
-        NoteStatus(replica);
+        MarkStatusChanged(replica);
         Sleep.KeepAwake(replica);
         MarkDirty(replica);
-        if (!View.IsHeldBack) { replica.AllowCampaigns(); } // The wait can end while a job creates the replica.
+        if (!View.IsCampaignBlocked) { replica.AllowCampaigns(); } // The wait can end while a job creates the replica.
     }
 
     /// <summary>Discards a replica.</summary>
@@ -277,7 +282,7 @@ public sealed partial class ShardLoop
         _replicas.Remove(replica.Shard);
         ReplicaCount--;
         Sleep.Awake.Remove(replica);
-        NoteStatus(replica);
+        MarkStatusChanged(replica);
         replica.Discard();
         if (Keyspaces.IsDeleted(replica.Shard)) { return; }
         Host.Published(replica.Shard); // Watchers find out that there will be no more changes.
@@ -286,12 +291,12 @@ public sealed partial class ShardLoop
     /// <summary>
     /// Remembers the sequence numbers and ids that a replica has used, because its shard may return to this node.
     /// </summary>
-    internal void KeepNumbers(Replica departed) => _departed[departed.Shard] = departed.Used;
+    internal void SaveUsedNumbers(Replica departed) => _departed[departed.Shard] = departed.UsedIdentifiers;
 
     /// <summary>
     /// The numbers that the shard's previous replica has used; the default if none has left in this run.
     /// </summary>
-    internal UsedNumbers UsedOf(ShardId shard) => _departed.GetValueOrDefault(shard);
+    internal UsedNumbers UsedNumbersOf(ShardId shard) => _departed.GetValueOrDefault(shard);
 
     /// <summary>Schedules a visit of the replica in the next flush.</summary>
     internal void MarkDirty(Replica replica)
@@ -303,11 +308,11 @@ public sealed partial class ShardLoop
     }
 
     /// <summary>Notes that a replica's status may have changed.</summary>
-    internal void NoteStatus(Replica replica)
+    internal void MarkStatusChanged(Replica replica)
     {
-        if (replica.IsNoted) { return; }
-        replica.IsNoted = true;
-        _noted.Add(replica);
+        if (replica.IsStatusDirty) { return; }
+        replica.IsStatusDirty = true;
+        _statusChanged.Add(replica);
     }
 
     internal void Run(NodeJob job)
@@ -324,19 +329,19 @@ public sealed partial class ShardLoop
     /// <summary>
     /// Returns an id for a snapshot stream or a replica's incarnation. It is unique across loops and runs.
     /// </summary>
-    internal ulong NextStream() =>
-        unchecked(Session + (((++_streams * (ulong)Config.Loops) + (ulong)Index) * 0x9E3779B97F4A7C15));
+    internal ulong NextUniqueId() =>
+        unchecked(Session + (((++_uniqueIdCount * (ulong)Config.Loops) + (ulong)Index) * 0x9E3779B97F4A7C15));
 
     /// <summary>An id for a new member. It is random, so that none is ever used again.</summary>
-    internal NodeId FreshNode() => Config.FreshNode?.Invoke() ?? new(Math.Max(1, _random.Next()));
+    internal NodeId NewNodeId() => Config.NewNodeId?.Invoke() ?? new(Math.Max(1, _random.Next()));
 
     /// <summary>Frees the buffers that the loop keeps for the next request.</summary>
-    internal void Rest()
+    internal void ReleaseBuffers()
     {
         PayloadPool.Trim(); // The first call frees the chunks that were not used recently, and the second the rest.
         PayloadPool.Trim();
-        SystemLog.Rest();
-        DataLog.Rest();
+        SystemLog.ReleaseBuffers();
+        DataLog.ReleaseBuffers();
     }
 
     /// <summary>Stops the loop permanently, before the node closes the replicas.</summary>
@@ -347,28 +352,29 @@ public sealed partial class ShardLoop
     }
 
     private void CheckOwner() => Invariant.Holds(
-        IsSystem || _isInTurn || _member.ControlTurns.IsAtRest, $"a replica of loop {Index} is used outside its turn");
+        IsSystem || _isInTurn || _member.ControlTurns.AreDataLoopsPaused,
+        $"a replica of loop {Index} is used outside its turn");
 
-    private void HandAllOver()
+    private void TransferAllLeaderships()
     {
-        foreach (Replica replica in Replicas) { replica.TransferToBest(); }
+        foreach (Replica replica in Replicas) { replica.TransferToBestVoter(); }
     }
 
-    private int ScrubSharers()
+    private int CountScrubbingLoops()
     {
-        int sharers = 1;
-        foreach (ShardLoop other in _member.Loops) { sharers += other != this && other.Scrubber.IsInPass ? 1 : 0; }
-        return sharers;
+        int count = 1;
+        foreach (ShardLoop other in _member.Loops) { count += other != this && other.Scrubber.IsInPass ? 1 : 0; }
+        return count;
     }
 
-    private List<Replica> TakeDirty()
+    private List<Replica> DrainDirty()
     {
         (_dirty, _dirtySpare) = (_dirtySpare, _dirty);
         _dirty.Clear();
         foreach (Replica replica in _dirtySpare)
         {
             replica.IsDirty = false;
-            NoteStatus(replica);
+            MarkStatusChanged(replica);
         }
 
         return _dirtySpare;
@@ -378,7 +384,7 @@ public sealed partial class ShardLoop
     {
         foreach (Replica replica in dirty)
         {
-            if (replica.Log != lane) { continue; }
+            if (replica.WalLane != lane) { continue; }
             replica.CollectReady();
             lane.SubmitIfFull();
         }
@@ -389,10 +395,11 @@ public sealed partial class ShardLoop
     // Passes a command to another member, because the client may not know yet that the shard has just left this node.
     private bool TryHandOff(ProposeRequest request, Replica? tombstone)
     {
-        UsedNumbers used = tombstone?.Used ?? UsedOf(request.Shard);
-        if (used.Requests is not { } numbers || !ContinuesElsewhere(request.Shard)) { return false; }
-        ulong sequence = numbers.Skip();
-        request.Order?.Last = sequence; // If the replica returns meanwhile, it must not let a later command overtake.
+        UsedNumbers used = tombstone?.UsedIdentifiers ?? UsedNumbersOf(request.Shard);
+        if (used.Requests is not { } numbers || !CanHandOffCommands(request.Shard)) { return false; }
+        ulong sequence = numbers.SkipSequence();
+        // If the replica returns meanwhile, it must not let a later command overtake.
+        request.Order?.LastSequence = sequence;
         return request.TryHandOff(new(Session, sequence, used.Applied, Level), wasSent: false);
     }
 }

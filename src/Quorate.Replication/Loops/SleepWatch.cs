@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 /// For those, this class lists the peers that need node-level keepalives instead, flushes memtables one at a time, and
 /// periodically checks whether a replica must wake. See Sleep.md.
 /// </summary>
-internal sealed class SleepWatch(ShardLoop loop)
+internal sealed class SleepScheduler(ShardLoop loop)
 {
     private readonly List<Replica> _awake = [];
     private readonly SortedSet<NodeId> _keepalivePeers = [];
@@ -17,7 +17,7 @@ internal sealed class SleepWatch(ShardLoop loop)
     private long _nextFlushTick;
     private Replica[] _toCheck = [];
     private int _nextCheck;
-    private ulong _hearing; // A hash of the peers that were live at the last tick.
+    private ulong _livePeersHash; // A hash of the peers that were live at the last tick.
     private bool _isCheckDue;
 
     /// <summary>The replicas that are ticked.</summary>
@@ -30,13 +30,13 @@ internal sealed class SleepWatch(ShardLoop loop)
     public ImmutableArray<NodeId> KeepalivePeers { get; private set; } = [];
 
     /// <summary>The number of times that sleeping replicas have closed their files. Any thread may read it.</summary>
-    public long Rested { get; set; }
+    public long IdleCloseCount { get; set; }
 
     /// <summary>Ticks a replica from now on.</summary>
     public void KeepAwake(Replica replica)
     {
-        if (replica.Sleep.IsTicked) { return; }
-        replica.Sleep.IsTicked = true;
+        if (replica.Sleep.IsInTickList) { return; }
+        replica.Sleep.IsInTickList = true;
         _awake.Add(replica);
     }
 
@@ -50,7 +50,7 @@ internal sealed class SleepWatch(ShardLoop loop)
     /// Queues a sleeping replica for a flush. There may be many, so the next flush starts when the previous one ends,
     /// or after an election timeout.
     /// </summary>
-    public void FlushInTurn(Replica replica)
+    public void EnqueueFlush(Replica replica)
     {
         if (replica.Sleep.AwaitsFlush) { return; }
         replica.Sleep.AwaitsFlush = true;
@@ -60,7 +60,7 @@ internal sealed class SleepWatch(ShardLoop loop)
     /// <summary>
     /// Makes the next tick run every component of every awake replica, because their deadlines may have moved.
     /// </summary>
-    public void EndQuiet()
+    public void ForceFullTick()
     {
         foreach (Replica replica in _awake) { replica.Quiet.End(); }
     }
@@ -75,7 +75,7 @@ internal sealed class SleepWatch(ShardLoop loop)
 
         _awake.RemoveAll(static replica =>
         {
-            if (replica.IsAsleep) { replica.Sleep.IsTicked = false; }
+            if (replica.IsAsleep) { replica.Sleep.IsInTickList = false; }
             return replica.IsAsleep;
         });
         CheckSleepers();
@@ -91,7 +91,7 @@ internal sealed class SleepWatch(ShardLoop loop)
             // If its shard sleeps, the leader wakes when it gets a frame from this member again.
             if (!replica.Peers.HasNoLeader) { continue; }
             AddKeepalivePeers(replica);
-            if (replica.KnowsNoMembers) { _keepalivePeers.UnionWith(loop.Hearing.Known); }
+            if (replica.IsUninitialized) { _keepalivePeers.UnionWith(loop.Liveness.ConnectedPeers); }
         }
 
         _keepalivePeers.Remove(loop.Config.Node);
@@ -110,10 +110,14 @@ internal sealed class SleepWatch(ShardLoop loop)
     // heartbeat interval, so that the shards of a dead leader do not all wake at once.
     private void CheckSleepers()
     {
-        ulong hearing = 0;
-        foreach ((NodeId peer, _) in loop.Hearing.Heard) { hearing = unchecked((hearing * 31) + peer.Value); }
-        _isCheckDue |= hearing != _hearing || loop.Now % loop.Config.Raft.ElectionTicks == 0;
-        _hearing = hearing;
+        ulong livePeersHash = 0;
+        foreach ((NodeId peer, _) in loop.Liveness.LivePeers)
+        {
+            livePeersHash = unchecked((livePeersHash * 31) + peer.Value);
+        }
+
+        _isCheckDue |= livePeersHash != _livePeersHash || loop.Now % loop.Config.Raft.ElectionTicks == 0;
+        _livePeersHash = livePeersHash;
         if (_nextCheck >= _toCheck.Length)
         {
             if (!_isCheckDue) { return; }

@@ -12,16 +12,16 @@ internal sealed class TurnBudget(INodeHost host, long microseconds)
     private long _endsAt;
     private long _lastReading;
     private int _stride;
-    private int _untilReading;
+    private int _stepsUntilClockRead;
 
     /// <summary>True if the budget was used up at the last reading of the clock.</summary>
-    public bool IsSpent => _lastReading >= _endsAt;
+    public bool IsExhausted => _lastReading >= _endsAt;
 
     /// <summary>Starts a new budget, and returns the time.</summary>
     public long Begin()
     {
         _endsAt = ReadClock() + microseconds;
-        (_stride, _untilReading) = (1, 1);
+        (_stride, _stepsUntilClockRead) = (1, 1);
         return _lastReading;
     }
 
@@ -32,11 +32,11 @@ internal sealed class TurnBudget(INodeHost host, long microseconds)
     /// Returns true if the budget is used up. The number of steps between clock reads doubles, up to
     /// <see cref="MaxStride"/>.
     /// </summary>
-    public bool IsSpentAfterStep()
+    public bool IsExhaustedAfterStep()
     {
-        if (--_untilReading > 0) { return IsSpent; }
-        _untilReading = _stride = Math.Min(MaxStride, 2 * _stride);
+        if (--_stepsUntilClockRead > 0) { return IsExhausted; }
+        _stepsUntilClockRead = _stride = Math.Min(MaxStride, 2 * _stride);
         ReadClock();
-        return IsSpent;
+        return IsExhausted;
     }
 }

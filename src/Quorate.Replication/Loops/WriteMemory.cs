@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class WriteMemory(NodeConfig config)
 {
-    private const int TicksPerCount = 4;
+    private const int TicksPerMeasurement = 4;
     private const int SystemShareDivisor = 8; // Each system shard may always use an eighth of the budget.
 
     private readonly List<Replica> _holders = []; // Also sleeping ones, which flush only after some seconds.
@@ -18,16 +18,16 @@ internal sealed class WriteMemory(NodeConfig config)
     private int _pressure;
     // This loop's usage, which other loops read: the tracked replicas, their memtable bytes, and how many of them have
     // a large memtable (Writers) or a large in-memory log (Logs).
-    private (int Holders, long Unflushed, int Writers, int Logs) _use; // Other loops read it.
+    private (int Holders, long Unflushed, int Writers, int Logs) _usage; // Other loops read it.
 
     /// <summary>The bytes of flushed entries that each replica may keep for slow followers.</summary>
     public long RetainBytes { get; private set; } = config.LogRetainBytes;
 
     /// <summary>The bytes of this loop's memtables at the last count. Any thread may read it.</summary>
-    public long UnflushedBytes => _use.Unflushed;
+    public long UnflushedBytes => _usage.Unflushed;
 
     /// <summary>True while the lack of memory may throttle a replica.</summary>
-    public bool IsShort => _pressure > 0;
+    public bool IsUnderPressure => _pressure > 0;
 
     /// <summary>
     /// How far a replica's flushes and compactions are behind, from 0 to 1,000, at which writes are refused. A shortage
@@ -40,7 +40,7 @@ internal sealed class WriteMemory(NodeConfig config)
         Math.Max(MemoryPressureOn(replica), replica.Engine.BacklogPressure);
 
     /// <summary>Starts to track a replica's memory, because it has applied entries.</summary>
-    public void Note(Replica replica)
+    public void Track(Replica replica)
     {
         if (replica.HoldsWriteMemory || config.WriteMemoryBytes == 0) { return; }
         replica.HoldsWriteMemory = true;
@@ -51,7 +51,7 @@ internal sealed class WriteMemory(NodeConfig config)
     public void Tick(ImmutableArray<ShardLoop> loops)
     {
         long budget = config.WriteMemoryBytes;
-        if (budget == 0 || ++_ticks % TicksPerCount != 0) { return; }
+        if (budget == 0 || ++_ticks % TicksPerMeasurement != 0) { return; }
         _holders.RemoveAll(static replica =>
         {
             replica.HoldsWriteMemory = replica.HasMemoryToRelease;
@@ -59,18 +59,18 @@ internal sealed class WriteMemory(NodeConfig config)
         });
 
         long half = budget / 2;
-        _use.Holders = _holders.Count;
-        long notable = half / 2 / Math.Max(1, Total(loops).Holders); // Smaller holders sum to at most a quarter.
+        _usage.Holders = _holders.Count;
+        long largeUserBytes = half / 2 / Math.Max(1, Total(loops).Holders); // Smaller holders sum to at most a quarter.
         (long unflushed, int writers, int logs) = (0, 0, 0);
         foreach (Replica replica in _holders)
         {
             long bytes = replica.Engine.UnflushedBytes;
             unflushed += bytes;
-            writers += bytes > notable ? 1 : 0;
-            logs += replica.LogBytes > notable ? 1 : 0;
+            writers += bytes > largeUserBytes ? 1 : 0;
+            logs += replica.LogBytes > largeUserBytes ? 1 : 0;
         }
 
-        _use = (_holders.Count, unflushed, writers, logs);
+        _usage = (_holders.Count, unflushed, writers, logs);
         (_, unflushed, writers, logs) = Total(loops);
         _share = half / Math.Max(1, writers);
         long logShare = half / Math.Max(1, logs);
@@ -93,7 +93,7 @@ internal sealed class WriteMemory(NodeConfig config)
         (int Holders, long Unflushed, int Writers, int Logs) sum = default;
         foreach (ShardLoop loop in loops)
         {
-            (int holders, long unflushed, int writers, int logs) = loop.WriteMemory._use;
+            (int holders, long unflushed, int writers, int logs) = loop.WriteMemory._usage;
             sum = (sum.Holders + holders, sum.Unflushed + unflushed, sum.Writers + writers, sum.Logs + logs);
         }
 

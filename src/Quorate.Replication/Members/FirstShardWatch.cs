@@ -14,13 +14,13 @@ internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore 
     private readonly SortedSet<ReplicaId> _promoted = [];
 
     /// <summary>This node's replica of the first shard, if that shard follows this group.</summary>
-    public Replica? Follower => replica.KeepsMap ? loop.Find(ShardId.First) : null;
+    public Replica? FirstShardReplica => replica.StoresPlacementMap ? loop.Find(ShardId.First) : null;
 
     /// <summary>
     /// True while the first shard may need the vote of a removed member. The operator may stop that member as soon as
     /// its removal is answered.
     /// </summary>
-    public bool AwaitsRemoval => Follower is { } first && (first.Membership.IsJoint || HasRemovedVoter(first));
+    public bool AwaitsRemoval => FirstShardReplica is { } first && (first.Membership.IsJoint || HasRemovedVoter(first));
 
     /// <summary>
     /// True while a promoted member has no vote in the first shard. The operator may stop another member as soon as the
@@ -29,7 +29,7 @@ internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore 
     public bool AwaitsPromotion()
     {
         if (_promoted.Count == 0) { return false; }
-        if (Follower is not { } first) { return false; }
+        if (FirstShardReplica is not { } first) { return false; }
         ForgetFinishedPromotions(first);
         return _promoted.Count > 0;
     }
@@ -37,7 +37,7 @@ internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore 
     /// <summary>
     /// Records the learners that a change has promoted. Call it before <see cref="ReplicaMembers.UpdateStandbys"/>.
     /// </summary>
-    public void NotePromotions(Membership before)
+    public void RecordPromotions(Membership before)
     {
         if (replica.Shard != ShardId.Cluster) { return; }
         _promoted.UnionWith(raft.Membership.Voters.Where(
@@ -47,21 +47,21 @@ internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore 
     /// <summary>False if another member should have a replica of the first shard, and that replica lags.</summary>
     public bool IsInSync(ReplicaId member)
     {
-        if (Follower is not { } first) { return true; }
+        if (FirstShardReplica is not { } first) { return true; }
         if (member == replica.Id) { return true; }
-        return !IsWantedOn(replica.PlaceOf(member)) || first.Peers.IsInSync(ReplicaIn(first, member));
+        return !IsFirstShardPlacedOn(replica.NodeOf(member)) || first.Peers.IsInSync(ReplicaIdIn(first, member));
     }
 
     /// <summary>
     /// Moves this group's leadership towards the leader of the first shard, which alone knows whether a learner holds
     /// enough of the keys to vote. Returns false if this replica can validate changes itself.
     /// </summary>
-    public bool DeferToLeader()
+    public bool DeferToFirstShardLeader()
     {
-        if (Follower is not { } first) { return false; }
+        if (FirstShardReplica is not { } first) { return false; }
         if (first.Role == Role.Leader) { return false; }
         ReplicaMembers members = replica.Members;
-        ReplicaId target = first.Leader.IsNone ? ReplicaId.None : members.ReplicaOn(first.PlaceOf(first.Leader));
+        ReplicaId target = first.Leader.IsNone ? ReplicaId.None : members.ReplicaOn(first.NodeOf(first.Leader));
         if (members.Standbys.Contains(target)) { loop.ShareVotes(replica, with: members.PlaceOf(target)); }
         else if (CanTransferTo(target)) { replica.TransferLeadership(target); }
         return true;
@@ -70,15 +70,16 @@ internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore 
     private bool CanTransferTo(ReplicaId target) => raft.Membership.IsVoter(target) && raft.Status.Transferee.IsNone;
 
     private bool HasRemovedVoter(Replica first) =>
-        first.Membership.Voters.Any(voter => replica.Members.ReplicaOn(first.PlaceOf(voter)).IsNone);
+        first.Membership.Voters.Any(voter => replica.Members.ReplicaOn(first.NodeOf(voter)).IsNone);
 
     private void ForgetFinishedPromotions(Replica first) => _promoted.RemoveWhere(member =>
-        !replica.Members.IsFull(member) || !IsWantedOn(replica.PlaceOf(member))
-        || first.Membership.IsVoter(ReplicaIn(first, member)));
+        !replica.Members.IsFullMember(member) || !IsFirstShardPlacedOn(replica.NodeOf(member))
+        || first.Membership.IsVoter(ReplicaIdIn(first, member)));
 
-    private ReplicaId ReplicaIn(Replica first, ReplicaId member) => first.Members.ReplicaOn(replica.PlaceOf(member));
+    private ReplicaId ReplicaIdIn(Replica first, ReplicaId member) => first.Members.ReplicaOn(replica.NodeOf(member));
 
     // The map may place the first shard on only some of the members.
-    private bool IsWantedOn(NodeId node) => loop.Map.WantedOf(ShardId.First) is not { IsDefault: false } wanted
-        || wanted.Any(placement => placement.Node == node && placement.Part != ReplicaPart.None);
+    private bool IsFirstShardPlacedOn(
+        NodeId node) => loop.Map.DesiredReplicasOf(ShardId.First) is not { IsDefault: false } wanted
+        || wanted.Any(placement => placement.Node == node && placement.Role != ReplicaRole.None);
 }

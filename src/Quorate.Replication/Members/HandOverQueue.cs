@@ -4,16 +4,16 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>The pending requests to transfer leadership to another member (Raft thesis, section 3.10).</summary>
-internal sealed class HandOverQueue(ShardLoop loop, Replica replica, RaftCore raft)
+internal sealed class LeaderTransferQueue(ShardLoop loop, Replica replica, RaftCore raft)
 {
     // Invariant: a request is completed exactly when it leaves this list. The replica stays awake while one is listed.
-    private readonly List<HandOverRequest> _waiting = [];
+    private readonly List<LeadershipTransferRequest> _waiting = [];
 
     // The transfer that the placement planner has requested, and the tick of that request.
-    private (ReplicaId To, long Tick)? _offer;
+    private (ReplicaId To, long Tick)? _plannedTransfer;
 
     /// <summary>True if no request waits and no planned transfer is pending.</summary>
-    public bool IsIdle => _waiting.Count == 0 && _offer is null;
+    public bool IsIdle => _waiting.Count == 0 && _plannedTransfer is null;
 
     /// <summary>True if this replica leads because an operator has chosen it.</summary>
     public bool IsPinned => raft.IsPinned;
@@ -22,14 +22,14 @@ internal sealed class HandOverQueue(ShardLoop loop, Replica replica, RaftCore ra
     /// Schedules a transfer for the placement planner. It begins only if, within an election timeout, the target
     /// responds and has caught up.
     /// </summary>
-    public void Offer(NodeId to)
+    public void ScheduleTransfer(NodeId to)
     {
-        _offer = (replica.Members.ReplicaOn(to), replica.Now);
+        _plannedTransfer = (replica.Members.ReplicaOn(to), replica.Now);
         replica.MarkDirty();
     }
 
     /// <summary>Starts a transfer, and completes the request once its target leads or it times out.</summary>
-    public void Add(HandOverRequest request)
+    public void Add(LeadershipTransferRequest request)
     {
         ReplicaId target = replica.Members.ReplicaOn(request.To);
         bool canTransfer = replica.Role == Role.Leader && replica.Membership.IsVoter(target);
@@ -50,10 +50,10 @@ internal sealed class HandOverQueue(ShardLoop loop, Replica replica, RaftCore ra
     /// <summary>Completes the requests that have succeeded or timed out.</summary>
     public void Tick()
     {
-        if (_offer is { } offer) { TickOffer(offer.To, offer.Tick); }
+        if (_plannedTransfer is { } planned) { TickPlannedTransfer(planned.To, planned.Tick); }
         for (int i = _waiting.Count - 1; i >= 0; i--)
         {
-            if (replica.PlaceOf(replica.Leader) == _waiting[i].To) { CompleteAt(i, isDone: true); }
+            if (replica.NodeOf(replica.Leader) == _waiting[i].To) { CompleteAt(i, isDone: true); }
             else if (replica.Now >= _waiting[i].DeadlineTick) { CompleteAt(i, isDone: false); }
         }
     }
@@ -61,34 +61,35 @@ internal sealed class HandOverQueue(ShardLoop loop, Replica replica, RaftCore ra
     /// <summary>Fails all requests.</summary>
     public void Close()
     {
-        foreach (HandOverRequest request in _waiting) { request.Complete(isDone: false); }
+        foreach (LeadershipTransferRequest request in _waiting) { request.Complete(isDone: false); }
         _waiting.Clear();
-        _offer = null;
+        _plannedTransfer = null;
     }
 
     // Writes wait during a transfer, so it begins only once the target has responded after it was scheduled.
-    private void TickOffer(ReplicaId to, long since)
+    private void TickPlannedTransfer(ReplicaId to, long since)
     {
-        if (!replica.HoldsLeadership || IsPinned || replica.Now - since > replica.Config.Raft.ElectionTicks)
+        if (!replica.CanTransferLeadership || IsPinned || replica.Now - since > replica.Config.Raft.ElectionTicks)
         {
-            _offer = null;
+            _plannedTransfer = null;
         }
-        else if (replica.Peers.HasHeardAfter(to, since) && replica.Peers.IsCaughtUp(to) && !IsBusy())
+        else if (replica.Peers.HasContactAfter(to, since) && replica.Peers.IsCaughtUp(to) && !IsTransferBlocked())
         {
-            _offer = null;
-            loop.Report(replica.Shard, "leader-moves", $"to={replica.PlaceOf(to).Value:x}");
+            _plannedTransfer = null;
+            loop.Report(replica.Shard, "leader-moves", $"to={replica.NodeOf(to).Value:x}");
             replica.TransferLeadership(to);
         }
     }
 
     // True during another transfer, a split that freezes the membership, or a snapshot transfer, which a new leader
     // would have to restart.
-    private bool IsBusy() => !raft.Status.Transferee.IsNone || replica.Splits.PinsMembers
-        || raft.Status.Followers.Any(one => one.State == ProgressState.Snapshot && replica.Peers.Hears(one.Id));
+    private bool IsTransferBlocked() => !raft.Status.Transferee.IsNone || replica.Splits.BlocksMembershipChanges
+        || raft.Status.Followers.Any(
+            follower => follower.State == ProgressState.Snapshot && replica.Peers.IsReachable(follower.Id));
 
     private void CompleteAt(int index, bool isDone)
     {
-        HandOverRequest request = _waiting[index];
+        LeadershipTransferRequest request = _waiting[index];
         _waiting.RemoveAt(index);
         request.Complete(isDone);
     }

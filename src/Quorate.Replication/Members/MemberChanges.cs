@@ -16,10 +16,10 @@ internal sealed class MemberChanges(
 {
     private ReplicaMembers Members => replica.Members;
 
-    private ClusterRecordsState Records => replica.ClusterRecords.State;
+    private ClusterRecordsState RecordsState => replica.ClusterRecords.State;
 
     // While the cluster's records move to their own group, commands about them wait briefly at the leader.
-    private bool AreRecordsMoving => Records is ClusterRecordsState.Frozen or ClusterRecordsState.Awaited;
+    private bool AreRecordsMoving => RecordsState is ClusterRecordsState.Frozen or ClusterRecordsState.Awaited;
 
     /// <summary>True if the leader must validate the command, or hold it back, before it enters the log.</summary>
     public bool IsMemberCommand(ReadOnlyMemory<byte> command)
@@ -27,14 +27,14 @@ internal sealed class MemberChanges(
         if (cluster is null) { return false; }
         ReadOnlySpan<byte> bytes = command.Span;
         return HostCommand.IsFreeze(bytes) || HostCommand.IsPlacement(bytes) || cluster.ChangesMembers(bytes)
-            || cluster.BindsMembers(bytes) || (AreRecordsMoving && cluster.IsAboutCluster(bytes));
+            || cluster.AffectsMemberChanges(bytes) || (AreRecordsMoving && cluster.IsClusterCommand(bytes));
     }
 
     /// <summary>Proposes the waiting commands one at a time, so each is validated after all earlier changes.</summary>
     public void ProposeQueued()
     {
         int postponed = 0;
-        while (queue.PeekMemberCommand() is { } queued)
+        while (queue.PeekMembershipCommand() is { } queued)
         {
             if (!raft.CanChangeMembership) { return; }
             if (queue.IsRefusalPending) { return; }
@@ -42,51 +42,51 @@ internal sealed class MemberChanges(
             if (firstShard.AwaitsRemoval) { return; }
             if (!NeedsValidation(queued))
             {
-                queue.RefuseMemberCommand(queued);
+                queue.RefuseMembershipCommand(queued);
                 return;
             }
 
             if (DeferToFirstShard(queued)) { return; }
             MemberVerdict? verdict =
-                cluster!.JudgeMembers(queued.Command.Span, Facts(), loop.FreshNode(), replica.Engine);
+                cluster!.ValidateMemberChange(queued.Command.Span, MemberFacts(), loop.NewNodeId(), replica.Engine);
             if (verdict is not { Steps.IsEmpty: false })
             {
-                queue.RefuseMemberCommand(verdict is null ? queued : queued with { Command = verdict.Command });
+                queue.RefuseMembershipCommand(verdict is null ? queued : queued with { Command = verdict.Command });
                 return;
             }
 
-            if (NeedsSuccessor(verdict))
+            if (RemovesLeader(verdict))
             {
                 // The command is returned when the leadership is lost, and goes to the successor. The leadership of the
                 // cluster group follows that of the first shard.
-                Probes.LeaderHandsOn.Hit();
-                (firstShard.Follower ?? replica).TransferToBest();
+                Probes.TransferBeforeRemoval.Hit();
+                (firstShard.FirstShardReplica ?? replica).TransferToBestVoter();
                 return;
             }
 
-            if (MoveVoteFirst(verdict))
+            if (MustMoveVoteFirst(verdict))
             {
                 // The wait may be long, so the commands behind it go first.
-                if (++postponed >= queue.MemberCommandCount) { return; }
-                queue.PostponeMemberCommand();
+                if (++postponed >= queue.MembershipCommandCount) { return; }
+                queue.PostponeMembershipCommand();
                 continue;
             }
 
             ProposeOutcome outcome = ProposeAccepted(verdict, queued);
             if (outcome == ProposeOutcome.TooMuchUncommitted) { return; }
-            if (outcome == ProposeOutcome.Appended) { queue.RemoveMemberCommand(); }
-            else { queue.GiveBack(); }
+            if (outcome == ProposeOutcome.Appended) { queue.RemoveMembershipCommand(); }
+            else { queue.ReturnToSenders(); }
         }
     }
 
     /// <summary>Proposes a change that has no command, with the nodes of the replicas that it adds.</summary>
-    public ProposeOutcome Propose(MembershipChange change, ImmutableArray<ReplicaPlace> places)
+    public ProposeOutcome Propose(MembershipChange change, ImmutableArray<ReplicaLocation> places)
     {
         if (replica.IsTombstoned) { return ProposeOutcome.NotLeader; }
-        if (Records == ClusterRecordsState.Frozen) { return ProposeOutcome.MembershipRefused; }
+        if (RecordsState == ClusterRecordsState.Frozen) { return ProposeOutcome.MembershipRefused; }
         if (queue.IsRefusalInLog) { return ProposeOutcome.MembershipRefused; }
         var context = new ByteWriter();
-        HostRecords.WritePlaces(context, places);
+        HostRecords.WriteChangeContext(context, places);
         ProposeOutcome outcome = Append(change with { Context = context.Detach() }, places);
 
         // A flush may be the caller. It would never end if a rejected change marked the replica dirty.
@@ -97,17 +97,17 @@ internal sealed class MemberChanges(
     /// <summary>
     /// Removes a member that a forced recovery declared lost, if this replica leads and can change the membership.
     /// </summary>
-    public void Expel(NodeId member)
+    public void RemoveLostMember(NodeId member)
     {
         if (!raft.CanChangeMembership) { return; }
         if (queue.IsRefusalPending) { return; }
         if (replica.IsHalted) { return; }
-        if (Records != ClusterRecordsState.Kept) { return; }
+        if (RecordsState != ClusterRecordsState.Kept) { return; }
         if (Members.ReplicaOn(member).IsNone) { return; }
         replica.MarkDirty();
 
         // The command's identity is unique: no node has session 0, and a member is removed once.
-        ProposeAccepted(cluster!.Expel(member), new QueuedCommand(0, member.Value, raft.Commit, default));
+        ProposeAccepted(cluster!.ForceRemove(member), new QueuedCommand(0, member.Value, raft.Commit, default));
     }
 
     // A command that may have been applied before goes into an ordinary entry, where it finds its earlier reply.
@@ -115,19 +115,20 @@ internal sealed class MemberChanges(
     {
         if (applied.Contains(queued.Session, queued.Sequence)) { return false; }
         if (applied.IsTooOld(queued.FirstIndex, raft.LastIndex.Next)) { return false; }
-        return Records == ClusterRecordsState.Kept && !HostCommand.Is(queued.Command.Span);
+        return RecordsState == ClusterRecordsState.Kept && !HostCommand.IsHostCommand(queued.Command.Span);
     }
 
     private bool DeferToFirstShard(in QueuedCommand queued) =>
-        cluster!.ChangesMembers(queued.Command.Span) && firstShard.DeferToLeader();
+        cluster!.ChangesMembers(queued.Command.Span) && firstShard.DeferToFirstShardLeader();
 
     // A leader does not remove itself.
-    private bool NeedsSuccessor(MemberVerdict verdict) =>
-        verdict.Steps.Contains(new MemberStep(MemberStepKind.Remove, loop.Config.Node)) && replica.HoldsLeadership;
+    private bool RemovesLeader(MemberVerdict verdict) =>
+        verdict.Steps.Contains(new MemberStep(MemberStepKind.Remove, loop.Config.Node))
+            && replica.CanTransferLeadership;
 
     // Before a voter is removed, its vote moves to a full member that has no vote. If none can take it yet, the other
     // voters must have a quorum without it. Returns true if the removal must wait.
-    private bool MoveVoteFirst(MemberVerdict verdict)
+    private bool MustMoveVoteFirst(MemberVerdict verdict)
     {
         if (verdict.Steps is not [{ Kind: MemberStepKind.Remove, Node: var node }]) { return false; }
         if (Members.Standbys.IsEmpty) { return false; }
@@ -135,13 +136,13 @@ internal sealed class MemberChanges(
         if (!raft.Membership.Voters.Contains(leaving)) { return false; }
         ReplicaId[] others = [.. raft.Membership.Voters.Where(voter => voter != leaving)];
         if (loop.ShareVotes(replica, without: node)) { return true; }
-        return !replica.Peers.HearsQuorumOf(others);
+        return !replica.Peers.ReachesQuorumOf(others);
     }
 
     private ProposeOutcome ProposeAccepted(MemberVerdict verdict, in QueuedCommand command)
     {
         var steps = ImmutableArray.CreateBuilder<(MembershipStep, ReplicaId)>();
-        var places = ImmutableArray.CreateBuilder<ReplicaPlace>();
+        var places = ImmutableArray.CreateBuilder<ReplicaLocation>();
         foreach (MemberStep step in verdict.Steps)
         {
             ReplicaId member = Members.ReplicaOn(step.Node);
@@ -149,7 +150,7 @@ internal sealed class MemberChanges(
             {
                 // The node is new to the cluster, so its id is unused as a replica id too.
                 member = new ReplicaId(step.Node.Value);
-                places.Add(new ReplicaPlace(member, step.Node));
+                places.Add(new ReplicaLocation(member, step.Node));
             }
 
             steps.Add((step.Kind switch
@@ -162,28 +163,28 @@ internal sealed class MemberChanges(
         }
 
         var context = new ByteWriter();
-        HostRecords.WritePlaces(context, places.ToImmutable());
-        EntryPayload.Add(context, command with { Command = verdict.Command });
+        HostRecords.WriteChangeContext(context, places.ToImmutable());
+        EntryPayload.WriteCommand(context, command with { Command = verdict.Command });
         return Append(new(steps.ToImmutable(), JointTransition.Auto, context.Detach()), places.ToImmutable());
     }
 
-    private ProposeOutcome Append(MembershipChange change, ImmutableArray<ReplicaPlace> places)
+    private ProposeOutcome Append(MembershipChange change, ImmutableArray<ReplicaLocation> places)
     {
         ProposeOutcome outcome = raft.ProposeMembership(change, out _);
         if (outcome == ProposeOutcome.Appended) { Members.AddPlaces(places); }
         return outcome;
     }
 
-    private ImmutableArray<MemberFact> Facts()
+    private ImmutableArray<MemberHealth> MemberFacts()
     {
         RaftStatus status = raft.Status;
         return [.. status.Membership.All.Select(member => FactOf(member, status)).OrderBy(static fact => fact.Node)];
     }
 
-    private MemberFact FactOf(ReplicaId member, RaftStatus status)
+    private MemberHealth FactOf(ReplicaId member, RaftStatus status)
     {
         bool isLeader = member == replica.Id;
-        bool isHeard = isLeader || replica.Peers.Hears(member);
+        bool isReachable = isLeader || replica.Peers.IsReachable(member);
         LogIndex match = isLeader ? status.LastIndex : default;
         foreach (FollowerProgress follower in status.Followers)
         {
@@ -191,8 +192,9 @@ internal sealed class MemberChanges(
         }
 
         // A group that wakes gives its replicas a whole new timeout, so the member's node must be heard too.
-        bool isInSync = isHeard && replica.Peers.HearsNodeOf(member) && ReplicaPeers.IsInSync(match, status.LastIndex)
+        bool isInSync = isReachable && replica.Peers.IsNodeReachable(member)
+            && ReplicaPeers.IsInSync(match, status.LastIndex)
             && firstShard.IsInSync(member);
-        return new(Members.PlaceOf(member), !Members.IsFull(member), isHeard, isInSync, isLeader);
+        return new(Members.PlaceOf(member), !Members.IsFullMember(member), isReachable, isInSync, isLeader);
     }
 }

@@ -14,11 +14,11 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
 {
     // Invariant: a leader knows the node of a new replica before it applies the change that adds it, because it sends
     // to that replica at once. Replicas that have left stay listed.
-    private readonly SortedList<ReplicaId, NodeId> _places = [];
+    private readonly SortedList<ReplicaId, NodeId> _replicaNodes = [];
 
     // Invariant: each is default, or describes the applied membership. Callers detect a change by comparing the arrays
     // by reference, so only a membership entry or a snapshot resets them.
-    private ImmutableArray<ReplicaPlace> _voters;
+    private ImmutableArray<ReplicaLocation> _voters;
     private ImmutableArray<Placement> _placements;
 
     // Invariant: the loop is notified whenever this cache is reset.
@@ -28,7 +28,7 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     private (Term Term, LogIndex LastIndex, long Tick) _lastChange;
 
     /// <summary>The node of each known replica, in order of id.</summary>
-    public IReadOnlyDictionary<ReplicaId, NodeId> Places => _places;
+    public IReadOnlyDictionary<ReplicaId, NodeId> Places => _replicaNodes;
 
     /// <summary>
     /// The full members that have no vote because a few votes suffice (<see cref="ClusterVotes"/>). Invariant: each is
@@ -50,7 +50,7 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     public IEnumerable<NodeId> NodesOfVoters => NodesOf(Membership.Voters.Concat(Membership.Outgoing));
 
     /// <summary>The voters as of the last applied entry; see <see cref="CommittedCommand.Voters"/>.</summary>
-    public ImmutableArray<ReplicaPlace> Voters
+    public ImmutableArray<ReplicaLocation> Voters
     {
         get
         {
@@ -58,7 +58,7 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
             {
                 _voters =
                 [
-                    .. Membership.Voters.Select(voter => new ReplicaPlace(voter, PlaceOf(voter)))
+                    .. Membership.Voters.Select(voter => new ReplicaLocation(voter, PlaceOf(voter)))
                         .Where(static place => place.Node != NodeId.None),
                 ];
             }
@@ -84,14 +84,14 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     /// True if an entry from after the last change is committed, so a quorum of the new voters knows of the change. A
     /// replica that lost its vote has also had time to learn of that, and of the outcome of its last commands.
     /// </summary>
-    public bool IsSettled => _lastChange.Term != replica.Term
+    public bool IsLastChangeStable => _lastChange.Term != replica.Term
         || (replica.Applied > _lastChange.LastIndex
             && loop.Now - _lastChange.Tick >= 2 * loop.Config.Raft.HeartbeatTicks);
 
     private Membership Membership => replica.Membership;
 
     /// <summary>The node on which a replica is or was; none if that is not known.</summary>
-    public NodeId PlaceOf(ReplicaId member) => _places.GetValueOrDefault(member);
+    public NodeId PlaceOf(ReplicaId member) => _replicaNodes.GetValueOrDefault(member);
 
     /// <summary>The group's replica on a node, or none. While one replaces another there, the voter counts.</summary>
     public ReplicaId ReplicaOn(NodeId node)
@@ -108,25 +108,25 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     }
 
     /// <summary>True for a full member of the group: one that votes or is on standby.</summary>
-    public bool IsFull(ReplicaId member) => Membership.IsVoter(member) || Standbys.Contains(member);
+    public bool IsFullMember(ReplicaId member) => Membership.IsVoter(member) || Standbys.Contains(member);
 
     /// <summary>Reads the membership with which the Raft core starts.</summary>
     public Membership Open(ShardDescriptor descriptor)
     {
         if (replica.Engine.TryGet(HostRecords.MembershipKey, out ReadOnlySpan<byte> record))
         {
-            return HostRecords.TryReadMembership(record, out Membership? stored, _places) && stored is not null
+            return HostRecords.TryReadMembership(record, out Membership? stored, _replicaNodes) && stored is not null
                 ? stored
                 : throw new CorruptFileException(replica.Directory, 0, "the membership record is malformed");
         }
 
-        foreach (ReplicaPlace place in descriptor.Voters) { _places[place.Replica] = place.Node; }
+        foreach (ReplicaLocation place in descriptor.Voters) { _replicaNodes[place.Replica] = place.Node; }
         if (replica.IsBlank) { return Membership.Empty; } // The members may have changed since the shard was created.
 
         // The record is written at once, so that every snapshot of this store names its members. It is published with
         // the first entry. Until that is flushed, the descriptor has the same content.
         var created = Membership.Of(descriptor.Voters.Select(static place => place.Replica));
-        Write(created);
+        WriteMembership(created);
         return created;
     }
 
@@ -135,45 +135,46 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     {
         if (replica.Engine.TryGet(HostRecords.MembershipKey, out ReadOnlySpan<byte> record))
         {
-            HostRecords.TryReadMembership(record, out _, _places);
+            HostRecords.TryReadMembership(record, out _, _replicaNodes);
         }
 
         (_voters, _placements) = (default, default);
-        ReportChange();
+        NotifyChanged();
     }
 
     /// <summary>Reads the members on standby from the store.</summary>
     public void LoadStandbys() => Standbys = HostRecords.ReadStandbys(replica.Engine);
 
     /// <summary>Learns the node of a replica from one of its messages, unless that node is known.</summary>
-    public void NoteSender(ReplicaId sender, NodeId node)
+    public void RecordSender(ReplicaId sender, NodeId node)
     {
-        if (_places.TryAdd(sender, node)) { ReportChange(); }
+        if (_replicaNodes.TryAdd(sender, node)) { NotifyChanged(); }
     }
 
     /// <summary>Learns the nodes of the replicas in a change that this replica has proposed.</summary>
-    public void AddPlaces(ImmutableArray<ReplicaPlace> places)
+    public void AddPlaces(ImmutableArray<ReplicaLocation> places)
     {
-        foreach (ReplicaPlace place in places) { _places[place.Replica] = place.Node; }
-        ReportChange();
+        foreach (ReplicaLocation place in places) { _replicaNodes[place.Replica] = place.Node; }
+        NotifyChanged();
     }
 
     /// <summary>Learns the nodes that a committed change names, and returns its command if it has one.</summary>
-    public QueuedCommand? ReadContext(MembershipChange change) => HostRecords.ReadPlaces(change.Context, _places);
+    public QueuedCommand? ReadContext(
+        MembershipChange change) => HostRecords.ReadChangeContext(change.Context, _replicaNodes);
 
     /// <summary>Returns a copy of <see cref="Places"/> that the caller may change.</summary>
-    public SortedList<ReplicaId, NodeId> CopyPlaces() => new(_places);
+    public SortedList<ReplicaId, NodeId> CopyPlaces() => new(_replicaNodes);
 
     /// <summary>Stores the membership that Raft has just applied, while its log ends at the given index.</summary>
     public void StoreChange(LogIndex lastIndex)
     {
         (_voters, _placements) = (default, default);
         _lastChange = (replica.Term, lastIndex, loop.Now);
-        Write(Membership);
+        WriteMembership(Membership);
     }
 
     /// <summary>Notifies the loop that the members, their nodes or their leader have changed.</summary>
-    public void ReportChange()
+    public void NotifyChanged()
     {
         _nodes = default;
         loop.MembersChanged(replica);
@@ -219,12 +220,12 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
         members.Select(PlaceOf).Where(static node => node != NodeId.None);
 
     private Placement PlacementOf(ReplicaId member) =>
-        new(member, PlaceOf(member), IsFull(member) ? ReplicaPart.Voter : ReplicaPart.Learner);
+        new(member, PlaceOf(member), IsFullMember(member) ? ReplicaRole.Voter : ReplicaRole.Learner);
 
-    private void Write(Membership membership)
+    private void WriteMembership(Membership membership)
     {
         scratch.Clear();
-        HostRecords.WriteMembership(scratch, membership, _places);
+        HostRecords.WriteMembership(scratch, membership, _replicaNodes);
         replica.Engine.Put(HostRecords.MembershipKey, scratch.Written);
     }
 }

@@ -11,16 +11,16 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
 
     // The tick of the last message from each replica. Reachability relies on it only while this replica is awake,
     // because a sleeping (quiescent) group exchanges no messages.
-    private readonly SortedList<ReplicaId, long> _heardTick = [];
+    private readonly SortedList<ReplicaId, long> _lastContactTick = [];
 
     /// <summary>
     /// True if this replica leads, or its leader is reachable. Knowing a leader is not enough, because a replica that
     /// may not campaign never forgets one.
     /// </summary>
-    public bool HearsLeader => raft.Role == Role.Leader || Hears(raft.Leader);
+    public bool HasLeaderContact => raft.Role == Role.Leader || IsReachable(raft.Leader);
 
     /// <summary>True if this replica has not been removed, and has no contact with a leader.</summary>
-    public bool HasNoLeader => !replica.IsTombstoned && !HearsLeader;
+    public bool HasNoLeader => !replica.IsTombstoned && !HasLeaderContact;
 
     /// <summary>
     /// True if this replica leads and every other voter has acknowledged a part of its log. Each of them then has the
@@ -33,14 +33,14 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
     public static bool IsInSync(LogIndex match, LogIndex last) => (UInt128)match.Value * 10 >= (UInt128)last.Value * 9;
 
     /// <summary>Records that a message from another replica has arrived.</summary>
-    public void NoteHeard(ReplicaId other) => _heardTick[other] = loop.Now;
+    public void RecordContact(ReplicaId other) => _lastContactTick[other] = loop.Now;
 
     /// <summary>Called when this replica wakes. Restarts the timeout of each replica whose node is reachable.</summary>
     public void RestartTimeouts()
     {
         foreach ((ReplicaId other, NodeId node) in replica.Members.Places)
         {
-            if (loop.Hearing.Hears(node)) { NoteHeard(other); }
+            if (loop.Liveness.IsLive(node)) { RecordContact(other); }
         }
     }
 
@@ -48,32 +48,33 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
     /// True if a replica has sent a message within an election timeout. While the group sleeps, it suffices that the
     /// replica's node is reachable.
     /// </summary>
-    public bool Hears(ReplicaId other) => replica.IsAsleep
-        ? HearsNodeOf(other)
-        : _heardTick.TryGetValue(other, out long heard) && loop.Now - heard <= loop.Config.Raft.ElectionTicks;
+    public bool IsReachable(ReplicaId other) => replica.IsAsleep
+        ? IsNodeReachable(other)
+        : _lastContactTick.TryGetValue(other, out long lastContact)
+            && loop.Now - lastContact <= loop.Config.Raft.ElectionTicks;
 
     /// <summary>True if a message of a replica has arrived after this tick.</summary>
-    public bool HasHeardAfter(ReplicaId other, long tick) => _heardTick.GetValueOrDefault(other) > tick;
+    public bool HasContactAfter(ReplicaId other, long tick) => _lastContactTick.GetValueOrDefault(other) > tick;
 
     /// <summary>True if the node of a replica is reachable, judging by the traffic of all groups.</summary>
-    public bool HearsNodeOf(ReplicaId other) => loop.Hearing.Hears(replica.PlaceOf(other));
+    public bool IsNodeReachable(ReplicaId other) => loop.Liveness.IsLive(replica.NodeOf(other));
 
     /// <summary>True if the nodes of a quorum of the voters are reachable.</summary>
-    public bool HearsQuorumOfNodes()
+    public bool ReachesNodeQuorum()
     {
-        int heard = 0;
-        foreach (ReplicaId voter in raft.Membership.Voters) { heard += HearsNodeOf(voter) ? 1 : 0; }
-        return 2 * heard > raft.Membership.Voters.Length;
+        int reachable = 0;
+        foreach (ReplicaId voter in raft.Membership.Voters) { reachable += IsNodeReachable(voter) ? 1 : 0; }
+        return 2 * reachable > raft.Membership.Voters.Length;
     }
 
     /// <summary>True if a quorum of the given voters is reachable. This replica counts as reachable.</summary>
-    public bool HearsQuorumOf(ReplicaId[] voters) =>
-        2 * voters.Count(voter => voter == replica.Id || Hears(voter)) > voters.Length;
+    public bool ReachesQuorumOf(ReplicaId[] voters) =>
+        2 * voters.Count(voter => voter == replica.Id || IsReachable(voter)) > voters.Length;
 
     /// <summary>
     /// True if a quorum of the voters is reachable after these steps. Otherwise the group would stall.
     /// </summary>
-    public bool HearsQuorumAfter(ImmutableArray<(MembershipStep Step, ReplicaId Replica)> steps) => HearsQuorumOf(
+    public bool ReachesQuorumAfter(ImmutableArray<(MembershipStep Step, ReplicaId Replica)> steps) => ReachesQuorumOf(
     [
         .. raft.Membership.Voters.Except(steps.Select(static step => step.Replica)),
         .. steps.Where(static step => step.Step == MembershipStep.AddVoter).Select(static step => step.Replica),
@@ -87,7 +88,7 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
     /// the group. Nine tenths of a long log are not enough for that.
     /// </summary>
     public bool IsCaughtUp(ReplicaId other) => MatchOf(other) is { } match && IsInSync(match, raft.LastIndex)
-        && Hears(other) && raft.LastIndex - match <= MaxMissingEntries;
+        && IsReachable(other) && raft.LastIndex - match <= MaxMissingEntries;
 
     private LogIndex? MatchOf(ReplicaId other)
     {

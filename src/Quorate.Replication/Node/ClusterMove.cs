@@ -8,33 +8,33 @@ namespace Quorate.Replication;
 /// members support that. It stores no progress: each leader derives the next step from the state of the two groups.
 /// ClusterMove.md lists the steps, and explains why a crash between any two of them is safe.
 /// </summary>
-internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
+internal sealed class ClusterMove(NodeCore node, ReplicaReconciler reconciler)
 {
     /// <summary>Proposes the next step of the move, if one is due.</summary>
     public void Tick()
     {
         if (node.Config.ClusterMachine == 0 || node.IsStopping) { return; }
-        if (node.Level >= FeatureLevel.Placements && node.Map is { Placements: null } map && map.Keeper == ShardId.Cluster && node.Find(ShardId.Cluster) is { Role: Role.Leader } keeping)
+        if (node.Level >= FeatureLevel.Placements && node.Map is { Placements: null } map && map.MapShard == ShardId.Cluster && node.Find(ShardId.Cluster) is { Role: Role.Leader } mapLeader)
         {
-            keeping.ProposeStep(HostCommand.BeginPlacements);
+            mapLeader.ProposeStep(HostCommand.BeginPlacements);
         }
 
         if (node.Find(ShardId.First) is not { IsBlank: false, IsHalted: false } first) { return; }
         ClusterRecordsState state = first.ClusterRecords.State;
-        bool isFirstLed = first.Role == Role.Leader;
+        bool leadsFirstShard = first.Role == Role.Leader;
         if (state == ClusterRecordsState.Kept)
         {
-            if (isFirstLed && node.Level >= FeatureLevel.ClusterGroup) { first.ProposeStep(HostCommand.Freeze); }
+            if (leadsFirstShard && node.Level >= FeatureLevel.ClusterGroup) { first.ProposeStep(HostCommand.Freeze); }
             return;
         }
 
-        if (!node.Has(ShardId.Cluster))
+        if (!node.HasReplica(ShardId.Cluster))
         {
-            foreach (ReplicaPlace voter in first.ClusterRecords.ClusterGroupVoters)
+            foreach (ReplicaLocation voter in first.ClusterRecords.ClusterGroupVoters)
             {
                 if (voter.Node == node.Config.Node)
                 {
-                    keeper.CreateInitialClusterVoter(first.ClusterRecords.ClusterGroupVoters, voter.Replica);
+                    reconciler.CreateInitialClusterVoter(first.ClusterRecords.ClusterGroupVoters, voter.Replica);
                 }
             }
         }
@@ -43,19 +43,19 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler keeper)
         if (state == ClusterRecordsState.Given && node.Find(ShardId.Cluster) is
             { ClusterRecords.State: ClusterRecordsState.Awaited, CanChangeMembers: true } recovered)
         {
-            recovered.ProposeStep(first.Adoption);
+            recovered.ProposeStep(first.AdoptRecordsCommand);
         }
 
         if (state != ClusterRecordsState.Frozen) { return; }
-        if (node.Map.Keeper == ShardId.Cluster)
+        if (node.Map.MapShard == ShardId.Cluster)
         {
-            if (isFirstLed) { first.ProposeStep(HostCommand.Give); }
+            if (leadsFirstShard) { first.ProposeStep(HostCommand.CompleteMove); }
         }
         else if (node.Find(ShardId.Cluster) is { Role: Role.Leader } cluster && !cluster.Membership.IsJoint
-            && GroupChange.IsDone(cluster.Members.Placements, first.Members.Placements))
+            && GroupChange.MatchesDesired(cluster.Members.Placements, first.Members.Placements))
         {
             // The new group now has all members of the first shard, including its learners.
-            cluster.ProposeStep(first.Adoption);
+            cluster.ProposeStep(first.AdoptRecordsCommand);
         }
     }
 }

@@ -20,5 +20,5 @@ internal sealed class FileJob(string name, Action run, Action<Exception?> finish
     public override void Finished(Exception? failure) => finished(failure);
 
     /// <summary>True for a transient disk error. Any other failure means a bug, corruption or a failed disk.</summary>
-    public static bool IsSurvivable(Exception? failure) => failure is DiskException { Fault: DiskFault.Full or DiskFault.TooManyFiles or DiskFault.InUse };
+    public static bool IsTransient(Exception? failure) => failure is DiskException { Fault: DiskFault.Full or DiskFault.TooManyFiles or DiskFault.InUse };
 }

@@ -3,7 +3,7 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>Connects the <see cref="AgreedClock"/> to the other members and to the loops.</summary>
-public sealed partial class NodeCore : IClockSurroundings
+public sealed partial class NodeCore : IClockEnvironment
 {
     // The newest timestamp in the data loops' replicas, which the system loop cannot read once those loops run.
     private long _lastStampAtOpening;
@@ -11,15 +11,16 @@ public sealed partial class NodeCore : IClockSurroundings
     /// <summary>The wall-clock time on which the cluster's voters agree.</summary>
     public AgreedClock Clock { get; }
 
-    NodeId IClockSurroundings.Self => Config.Node;
+    NodeId IClockEnvironment.Self => Config.Node;
 
-    IEnumerable<NodeId> IClockSurroundings.Voters => Find(Map.Keeper)?.Members.NodesOfVoters ?? [];
+    IEnumerable<NodeId> IClockEnvironment.Voters => Find(Map.MapShard)?.Members.NodesOfVoters ?? [];
 
-    long IClockSurroundings.LastStamp => Math.Max(_lastStampAtOpening, LastStampOf(SystemLoop.Replicas));
+    long IClockEnvironment.LastStamp => Math.Max(_lastStampAtOpening, LastStampOf(SystemLoop.Replicas));
 
-    bool IClockSurroundings.Hears(NodeId voter) => Hears(voter);
+    bool IClockEnvironment.IsReachable(NodeId voter) => IsLive(voter);
 
-    void IClockSurroundings.Ask(NodeId voter, long steady) => PeerFrame.AddClockQuestion(FrameTo(voter), steady);
+    void IClockEnvironment.SendPoll(
+        NodeId voter, long monotonic) => PeerFrame.AddClockQuestion(FrameTo(voter), monotonic);
 
     internal void PublishClock()
     {

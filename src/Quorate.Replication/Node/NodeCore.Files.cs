@@ -28,11 +28,11 @@ public sealed partial class NodeCore
 
     /// <summary>False if the node no longer uses the file, and may have deleted it. Any thread.</summary>
     public bool Requires(RequiredFile file) =>
-        file.Owner is not { } owner || (Observe(owner.Shard) == owner && FilesOf(owner).Contains(file));
+        file.Owner is not { } owner || (FindUnchecked(owner.Shard) == owner && FilesOf(owner).Contains(file));
 
     private static RequiredFile[] FilesOf(Replica replica)
     {
-        string manifest = EngineAudit.ManifestOf(ReplicaStore.Generation(replica.Directory, replica.Generation));
+        string manifest = EngineAudit.ManifestPath(ReplicaStore.Generation(replica.Directory, replica.Generation));
         return
         [
             new(ReplicaStore.DescriptorOf(replica.Shard), IsConstant: true) { Owner = replica },

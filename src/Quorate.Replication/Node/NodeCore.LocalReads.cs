@@ -20,10 +20,10 @@ public interface IReaderThread
 /// A view that is fresh enough, which the receiver must dispose. If it is null, use <see cref="NodeCore.Read"/>.
 /// </param>
 /// <param name="Served">The consistency level of the view.</param>
-/// <param name="IsAging">
-/// True if the proof of freshness expires soon, so that the host should call <see cref="NodeCore.Renew"/>.
+/// <param name="NeedsRenewal">
+/// True if the proof of freshness expires soon, so that the host should call <see cref="NodeCore.RenewReadProof"/>.
 /// </param>
-public readonly record struct LocalRead(IReadView? View, ServedLevel Served, bool IsAging);
+public readonly record struct LocalRead(IReadView? View, ServedLevel Served, bool NeedsRenewal);
 
 // Reads that this node serves locally, on the readers' own threads.
 public sealed partial class NodeCore
@@ -35,18 +35,18 @@ public sealed partial class NodeCore
     /// <exception cref="ObjectDisposedException">The state was just replaced by a snapshot: call again.</exception>
     public IReadView? OpenLocalView(ShardId shard) =>
         Peek(shard) is { IsBlank: false, IsHalted: false, IsBehindRestore: false } replica
-        && !(replica.IsTombstoned && Map.Places(shard)) && !replica.AwaitsLock(Keyspaces)
+        && !(replica.IsTombstoned && Map.ControlsPlacementOf(shard)) && !replica.AwaitsAuthEnable(Keyspaces)
             ? replica.Engine.OpenReadView()
             : null;
 
     /// <summary>True if this node has a replica with data that can serve the shard. Any thread.</summary>
-    public bool Shows(ShardId shard) => WithState(shard)?.AwaitsLock(Keyspaces) == false;
+    public bool CanServe(ShardId shard) => FindServingReplica(shard)?.AwaitsAuthEnable(Keyspaces) == false;
 
     /// <summary>
     /// The version of the cluster's users that this node's replica has applied; null if it has no usable replica. Any
     /// thread.
     /// </summary>
-    public AccessMark? AccessOf(ShardId shard) => WithState(shard)?.Access;
+    public AccessVersion? AccessOf(ShardId shard) => FindServingReplica(shard)?.Access;
 
     /// <summary>
     /// Opens a view that meets the consistency level, if that can be proved without waiting. Any thread.
@@ -59,24 +59,27 @@ public sealed partial class NodeCore
     {
         ArgumentNullException.ThrowIfNull(thread);
         IReadView? view = thread.Open(shard);
-        if (view is null || level.Kind == ReadKind.Local) { return new(view, new(ReadKind.Local, 0), IsAging: false); }
+        if (view is null || level.Kind == ReadKind.Local)
+        {
+            return new(view, new(ReadKind.Local, 0), NeedsRenewal: false);
+        }
 
         // The clock is read after the view is opened, so that a pause of this thread can only overstate the staleness.
         long now = thread.Milliseconds;
-        bool isGood = false;
+        bool isFreshEnough = false;
         try
         {
-            LocalRead read = level.Kind == ReadKind.Session ? new(view, new(ReadKind.Session, 0), IsAging: false) : Judge(view, shard, level, now);
-            isGood = level.Kind == ReadKind.Session ? level.IsIn(view, shard, Map.Keyspaces) : read.Served.Behind <= level.MaxStaleness;
-            return isGood ? read : default;
+            LocalRead read = level.Kind == ReadKind.Session ? new(view, new(ReadKind.Session, 0), NeedsRenewal: false) : BoundStaleness(view, shard, level, now);
+            isFreshEnough = level.Kind == ReadKind.Session ? level.IsSatisfiedBy(view, shard, Map.Keyspaces) : read.Served.Staleness <= level.MaxStaleness;
+            return isFreshEnough ? read : default;
         }
         finally
         {
-            if (!isGood) { view.Dispose(); }
+            if (!isFreshEnough) { view.Dispose(); }
         }
     }
 
-    private Replica? WithState(ShardId shard) =>
+    private Replica? FindServingReplica(ShardId shard) =>
         Peek(shard) is { IsBlank: false, IsHalted: false, IsTombstoned: false, IsBehindRestore: false } replica
         && !replica.Membership.Voters.IsEmpty && !IsLeaving(replica) ? replica : null;
 
@@ -84,34 +87,34 @@ public sealed partial class NodeCore
     // removed.
     private bool IsLeaving(Replica replica) =>
         !replica.IsVoter && Map is { Placements: { } table } map
-        && table.Find(replica.Shard)?.PartOf(replica.Id) == ReplicaPart.None
+        && table.Find(replica.Shard)?.DesiredRoleOf(replica.Id) == ReplicaRole.None
         && map.Members.Any(member => member.Node == Config.Node);
 
     // Bounds the view's staleness, in milliseconds or in entries. Without a proof, the bound is long.MaxValue.
-    private LocalRead Judge(IReadView view, ShardId shard, in ReadLevel level, long now)
+    private LocalRead BoundStaleness(IReadView view, ShardId shard, in ReadLevel level, long now)
     {
-        long behind = long.MaxValue;
-        bool isAging = false;
+        long staleness = long.MaxValue;
+        bool needsRenewal = false;
         if (_replicas.TryGetValue(shard, out Replica? replica) && replica.LastRound is { } last)
         {
-            long age = Math.Max(0, now - last.AskedAt) + 1; // Both times are truncated to whole milliseconds.
+            long age = Math.Max(0, now - last.RequestedAt) + 1; // Both times are truncated to whole milliseconds.
             if (level.Kind == ReadKind.BoundedEntries)
             {
-                if (age <= MaxRoundAge) { behind = last.Index > view.AppliedIndex ? last.Index - view.AppliedIndex : 0; }
+                if (age <= MaxRoundAge) { staleness = last.Index > view.AppliedIndex ? last.Index - view.AppliedIndex : 0; }
             }
             else if (last.Index <= view.AppliedIndex)
             {
-                behind = age;
+                staleness = age;
             }
             else if (replica.LastServedRound is { } served && served.Index <= view.AppliedIndex)
             {
-                behind = Math.Max(0, now - served.AskedAt) + 1;
+                staleness = Math.Max(0, now - served.RequestedAt) + 1;
             }
 
-            isAging = !last.IsBeingRenewed && age > (level.Kind == ReadKind.BoundedEntries ? MaxRoundAge : level.MaxStaleness) / 2;
-            last.IsBeingRenewed |= isAging;
+            needsRenewal = !last.IsBeingRenewed && age > (level.Kind == ReadKind.BoundedEntries ? MaxRoundAge : level.MaxStaleness) / 2;
+            last.IsBeingRenewed |= needsRenewal;
         }
 
-        return new(view, new(level.Kind, behind), isAging);
+        return new(view, new(level.Kind, staleness), needsRenewal);
     }
 }

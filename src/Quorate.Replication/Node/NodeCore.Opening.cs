@@ -38,7 +38,7 @@ public sealed partial class NodeCore
         out WriteAheadLog log)
     {
         ulong directory = NodeIdentity.CheckOrCreate(files, config.Cluster, config.Node, random.Next());
-        if (GivenUpBy(files) is { } survivor)
+        if (DeclaredLostBy(files) is { } survivor)
         {
             throw new WrongDataDirectoryException(
                 $"{survivor} gave this member up when it recovered the cluster; add a new member with an empty data "
@@ -59,10 +59,10 @@ public sealed partial class NodeCore
             node.Standby.Open();
             node.StartWait.Begin();
             opened = WriteAheadLog.Open(files, WalDirectory, options, node.OpenReplicas);
-            node.StartWait.Opened();
+            node.StartWait.OnReplicasOpened();
             node.CreateReplicas();
-            node._lastStampAtOpening = node.LastStampOf(node.Replicas.Where(static one => !one.Loop.IsSystem));
-            node.ControlTurns.IsAtRest = false;
+            node._lastStampAtOpening = node.LastStampOf(node.Replicas.Where(static replica => !replica.Loop.IsSystem));
+            node.ControlTurns.AreDataLoopsPaused = false;
         }
         catch
         {
@@ -96,26 +96,26 @@ public sealed partial class NodeCore
     /// none did.
     /// </summary>
     /// <exception cref="CorruptFileException">The file is corrupt.</exception>
-    public static NodeId? GivenUpBy(IFileSystem files)
+    public static NodeId? DeclaredLostBy(IFileSystem files)
     {
         ArgumentNullException.ThrowIfNull(files);
-        return GivenUpFile.Read(files).By is { Value: > 0 } by ? by : null;
+        return LostMembersFile.Read(files).ReportedBy is { Value: > 0 } by ? by : null;
     }
 
-    /// <summary>The <see cref="GivenUpMembers"/> of a data directory that is not open.</summary>
+    /// <summary>The <see cref="LostMembers"/> of a data directory that is not open.</summary>
     /// <exception cref="CorruptFileException">The file is corrupt.</exception>
-    public static ImmutableSortedSet<NodeId> MembersGivenUp(IFileSystem files)
+    public static ImmutableSortedSet<NodeId> ReadLostMembers(IFileSystem files)
     {
         ArgumentNullException.ThrowIfNull(files);
-        return GivenUpFile.Read(files).Members;
+        return LostMembersFile.Read(files).Members;
     }
 
     /// <summary>Records durably, in a data directory that is not open, that its member was declared lost.</summary>
     /// <exception cref="DiskException">A disk operation failed.</exception>
-    public static void RecordGivenUp(IFileSystem files, NodeId by)
+    public static void RecordDeclaredLost(IFileSystem files, NodeId by)
     {
         ArgumentNullException.ThrowIfNull(files);
-        (GivenUpFile.Read(files) with { By = by }).Write(files);
+        (LostMembersFile.Read(files) with { ReportedBy = by }).Write(files);
     }
 
     /// <summary>Opens the replicas of a <see cref="StoppedNode"/>, which has no log to write to.</summary>
@@ -137,51 +137,52 @@ public sealed partial class NodeCore
 
     private void OpenReplicas(WalRecovery recovery)
     {
-        ReplicaStore.CheckHasAll(Files, recovery);
+        ReplicaStore.CheckDescriptorsExist(Files, recovery);
         var recovered = recovery.Shards.ToDictionary(static shard => shard.Shard);
 
         // The shards that store the map are opened first, because the flushed map decides which other replicas are
         // gone.
-        foreach (IGrouping<int, ShardId> next in ReplicaStore.List(Files).GroupBy(static shard => shard == ShardId.Cluster ? 0 : shard == ShardId.First ? 1 : 2).OrderBy(static next => next.Key))
+        foreach (IGrouping<int, ShardId> batch in ReplicaStore.List(Files).GroupBy(static shard => shard == ShardId.Cluster ? 0 : shard == ShardId.First ? 1 : 2).OrderBy(static batch => batch.Key))
         {
-            OpenTogether([.. next.Select(shard => Begin(shard, recovered.GetValueOrDefault(shard))).OfType<Opening>()]);
+            OpenInParallel([.. batch.Select(shard => PrepareOpen(shard, recovered.GetValueOrDefault(shard)))
+                .OfType<ReplicaOpener>()]);
         }
     }
 
     // Returns null if the replica has left this node. Its files are then deleted.
-    private Opening? Begin(ShardId shard, RecoveredShard? recovered)
+    private ReplicaOpener? PrepareOpen(ShardId shard, RecoveredShard? recovered)
     {
         (ShardDescriptor descriptor, ReplicaId self) = ReplicaStore.ReadDescriptor(Files, shard);
 
         // If the WAL has no records of a replica, it has either left and been dropped, or has not voted or acknowledged
         // anything yet.
-        if (!Map.IsDoneWith(Config.Node, shard, self, hasLeft: recovered is null || recovered.Tombstones.Contains(self))) { return new(this, descriptor, self, recovered); }
-        Reconciler.FoundGone(shard);
+        if (!Map.MayDiscard(Config.Node, shard, self, hasLeft: recovered is null || recovered.Tombstones.Contains(self))) { return new(this, descriptor, self, recovered); }
+        Reconciler.ScheduleDeletion(shard);
         return null;
     }
 
-    private void OpenTogether(Opening[] openings)
+    private void OpenInParallel(ReplicaOpener[] openers)
     {
         try
         {
-            Config.RunInParallel([.. openings.Select(static opening => (Action)opening.Run)]);
+            Config.RunInParallel([.. openers.Select(static opener => (Action)opener.Run)]);
         }
         catch
         {
-            foreach (Opening opening in openings) { opening.Replica?.Close(); }
+            foreach (ReplicaOpener opener in openers) { opener.Replica?.Close(); }
             throw;
         }
 
-        foreach (Opening opening in openings)
+        foreach (ReplicaOpener opener in openers)
         {
-            if (opening.Damage is { } damage)
+            if (opener.Damage is { } damage)
             {
-                MarkDamaged(ReplicaStore.DirectoryOf(opening.Shard), opening.Recovered, damage);
-                opening.RunAgain();
-                _damageAtOpening.Add((opening.Shard, damage.Message));
+                MarkDamaged(ReplicaStore.DirectoryOf(opener.Shard), opener.Recovered, damage);
+                opener.Reopen();
+                _damageAtOpening.Add((opener.Shard, damage.Message));
             }
 
-            if (opening.Replica is { } replica) { AddReplica(replica); }
+            if (opener.Replica is { } replica) { AddReplica(replica); }
         }
     }
 
@@ -189,30 +190,36 @@ public sealed partial class NodeCore
     // entry that it may have acknowledged is in the WAL, or in an earlier repair marker.
     private void MarkDamaged(string directory, RecoveredShard? recovered, CorruptFileException damage)
     {
-        LogPosition promised = recovered is { Entries: [.., var last] } ? last.Position
+        LogPosition voteFloor = recovered is { Entries: [.., var last] } ? last.Position
             : recovered?.Released ?? LogPosition.Zero;
-        LogPosition before = RepairMark.Read(Files, directory)?.Promised ?? LogPosition.Zero;
-        if ((before.Term, before.Index).CompareTo((promised.Term, promised.Index)) > 0) { promised = before; }
-        new RepairMark(ReplicaStore.LastGeneration(Files, directory), promised).Write(Files, directory, damage.Message);
+        LogPosition previousFloor = RepairMark.Read(Files, directory)?.VoteFloor ?? LogPosition.Zero;
+        if ((previousFloor.Term, previousFloor.Index).CompareTo((voteFloor.Term, voteFloor.Index)) > 0)
+        {
+            voteFloor = previousFloor;
+        }
+
+        new RepairMark(ReplicaStore.LastGeneration(Files, directory), voteFloor).Write(
+            Files, directory, damage.Message);
     }
 
     private void CreateReplicas()
     {
-        ReplicaStore.DeleteLeftOver(Files);
+        ReplicaStore.DeleteLeftovers(Files);
 
         // The node is past its bootstrap, so a missing shard has left it.
         if (_replicas.ContainsKey(ShardId.Cluster)) { return; }
         foreach (ShardDescriptor descriptor in Config.Bootstrap)
         {
             if (_replicas.ContainsKey(descriptor.Shard)) { continue; }
-            foreach (ReplicaPlace voter in descriptor.Voters)
+            foreach (ReplicaLocation voter in descriptor.Voters)
             {
                 if (voter.Node != Config.Node) { continue; }
                 ReplicaStore.Create(Files, descriptor, voter.Replica);
                 Prng random = _random.Split(descriptor.Shard.Value);
-                var replica = new Replica(Assign(descriptor.Shard), descriptor, voter.Replica, null, life: 0, random);
+                var replica =
+                    new Replica(AssignLoop(descriptor.Shard), descriptor, voter.Replica, null, incarnation: 0, random);
                 AddReplica(replica);
-                if (Config.ElectsAtOnce) { replica.Loop.FirstElections.Add(replica, descriptor.Voters); }
+                if (Config.CampaignsOnCreation) { replica.Loop.FirstElections.Add(replica, descriptor.Voters); }
             }
         }
     }
@@ -221,11 +228,12 @@ public sealed partial class NodeCore
     /// Opens one existing replica. <see cref="Run"/> changes no state of the node, so any thread may call it. The
     /// random numbers and ids are drawn beforehand, in shard order, which keeps them deterministic.
     /// </summary>
-    private sealed class Opening(NodeCore node, ShardDescriptor descriptor, ReplicaId self, RecoveredShard? recovered)
+    private sealed class ReplicaOpener(
+        NodeCore node, ShardDescriptor descriptor, ReplicaId self, RecoveredShard? recovered)
     {
-        private readonly ShardLoop _loop = node.Assign(descriptor.Shard);
+        private readonly ShardLoop _loop = node.AssignLoop(descriptor.Shard);
         private readonly Prng _random = node._random.Split(descriptor.Shard.Value);
-        private readonly ulong _life = node.SystemLoop.NextStream();
+        private readonly ulong _incarnation = node.SystemLoop.NextUniqueId();
 
         public ShardId Shard => descriptor.Shard;
 
@@ -239,13 +247,14 @@ public sealed partial class NodeCore
 
         // True if the replica's creation may be incomplete: it has no WAL records, and is not a bootstrap shard.
         private bool IsUnfinished =>
-            recovered is null && Shard != ShardId.First && !node.Config.Bootstrap.Any(first => first.Shard == Shard);
+            recovered is null && Shard != ShardId.First
+                && !node.Config.Bootstrap.Any(bootstrap => bootstrap.Shard == Shard);
 
         public void Run()
         {
             try
             {
-                Replica = new(_loop, descriptor, self, recovered, _life, _random);
+                Replica = new(_loop, descriptor, self, recovered, _incarnation, _random);
             }
             catch (CorruptFileException damage) when (node.View.HasPeers)
             {
@@ -258,7 +267,7 @@ public sealed partial class NodeCore
         }
 
         /// <summary>Opens the replica again after it was marked as damaged, which quarantines its files.</summary>
-        public void RunAgain() =>
-            Replica = new(_loop, descriptor, self, recovered, _loop.NextStream(), node._random.Split(Shard.Value));
+        public void Reopen() =>
+            Replica = new(_loop, descriptor, self, recovered, _loop.NextUniqueId(), node._random.Split(Shard.Value));
     }
 }

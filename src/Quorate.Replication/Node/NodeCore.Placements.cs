@@ -21,47 +21,48 @@ public sealed partial class NodeCore
     public TimeSpan? StandbyLag => Standby.Lag;
 
     /// <summary>
-    /// See <see cref="ShardMap.HoldersOf"/>. Only a standby member includes standby members. Any thread.
+    /// See <see cref="ShardMap.NodesHosting"/>. Only a standby member includes standby members. Any thread.
     /// </summary>
-    public ImmutableArray<NodeId> HoldersOf(ShardId shard) => Map.HoldersOf(shard, Map.IsStandby(Config.Node));
+    public ImmutableArray<NodeId> NodesHosting(ShardId shard) => Map.NodesHosting(shard, Map.IsStandby(Config.Node));
 
     /// <summary>Begins a planned switchover to the standby region; see <see cref="PlacementChange.Switch"/>.</summary>
-    public void Switch(NodeId to, Action<RequestOutcome> completed) => ChangeMap(HostCommand.Switch(to), completed);
+    public void BeginSwitchover(
+        NodeId to, Action<RequestOutcome> completed) => ProposeMapChange(HostCommand.Switchover(to), completed);
 
     /// <summary>True if this node's replica of the shard was removed from its group. Any thread.</summary>
     public bool IsRemovedFrom(ShardId shard) => _replicas.TryGetValue(shard, out Replica? replica) && replica.IsTombstoned;
 
     /// <summary>Proposes to add or remove a node's replica of a shard. <see cref="Map"/> shows the result.</summary>
     public void Place(PlacementChange.Place change) =>
-        Find(Map.Keeper)?.Propose(new HostRequest(static _ => { }) { Shard = Map.Keeper, Command = HostCommand.Place(change) });
+        Find(Map.MapShard)?.Propose(new HostRequest(static _ => { }) { Shard = Map.MapShard, Command = HostCommand.Place(change) });
 
     /// <summary>
     /// Proposes to move a replica, as the planner does. After completion, <see cref="Map"/> shows whether the move has
     /// begun.
     /// </summary>
     public void Move(PlacementChange.Move move, Action<RequestOutcome> completed) =>
-        ChangeMap(HostCommand.Move(move), completed);
+        ProposeMapChange(HostCommand.Move(move), completed);
 
     /// <summary>
     /// Replaces a site (an independent full copy of a keyspace) with an empty one on the same members, provided that
     /// another site has the data.
     /// </summary>
     public void ReplaceSite(ShardId site, Action<RequestOutcome> completed) =>
-        ChangeMap(HostCommand.Site(new(site, IsFilled: false)), completed);
+        ProposeMapChange(HostCommand.UpdateSite(new(site, IsCaughtUp: false)), completed);
 
-    internal void ChangeMap(ReadOnlyMemory<byte> command, Action<RequestOutcome> completed)
+    internal void ProposeMapChange(ReadOnlyMemory<byte> command, Action<RequestOutcome> completed)
     {
         ArgumentNullException.ThrowIfNull(completed);
         if (IsStopping) { completed(RequestOutcome.Stopping); }
-        else if (Find(Map.Keeper) is { } keeper)
+        else if (Find(Map.MapShard) is { } mapReplica)
         {
-            keeper.Propose(new HostRequest(completed) { Shard = keeper.Shard, Command = command });
+            mapReplica.Propose(new HostRequest(completed) { Shard = mapReplica.Shard, Command = command });
         }
         else { completed(RequestOutcome.NoShard); }
     }
 
     /// <summary>Adds a volume to a keyspace, unless one was added since the caller read it.</summary>
-    /// <param name="seen">The keyspace as the caller knows it. A restore may still be filling it.</param>
+    /// <param name="keyspace">The keyspace as the caller knows it. A restore may still be filling it.</param>
     /// <param name="isCoded">True if the volume is to use the keyspace's erasure code.</param>
     /// <param name="isConnected">False for a member to which the host has no connection.</param>
     /// <param name="completed">
@@ -69,28 +70,28 @@ public sealed partial class NodeCore
     /// NoLeader if too few are reachable. The call can be repeated after any outcome.
     /// </param>
     public void AddVolume(
-        Keyspace seen, bool isCoded, Func<NodeId, bool> isConnected, Action<RequestOutcome> completed) =>
-        VolumeHost.Add(seen, isCoded, isConnected, completed);
+        Keyspace keyspace, bool isCoded, Func<NodeId, bool> isConnected, Action<RequestOutcome> completed) =>
+        VolumeHost.Add(keyspace, isCoded, isConnected, completed);
 
     /// <summary>
     /// Reports the placement and the planned moves; null before the placement map exists, or if this node takes no part
     /// in placement.
     /// </summary>
-    public PlacementReport? Placements()
+    public PlacementReport? GetPlacementReport()
     {
         if (Runner is null || Level < FeatureLevel.Copies || Map.Placements is not { } table) { return null; }
         return new(table, Runner.Facts(table))
         {
             Keyspaces = Keyspaces,
-            Resting = Runner.Resting,
-            Leader = Find(Map.Keeper) is { } keeper ? keeper.PlaceOf(keeper.Leader) : NodeId.None,
-            Voters = [.. FindAny(Map.Keeper)?.Members.NodesOfVoters ?? []],
-            Clock = FindAny(Map.Keeper)?.ClockNow ?? 0,
-            Version = new(table.All.Select(static shard => shard.WantedAt.Value).DefaultIfEmpty().Max()),
+            CoolingDown = Runner.CoolingDown,
+            Leader = Find(Map.MapShard) is { } mapReplica ? mapReplica.NodeOf(mapReplica.Leader) : NodeId.None,
+            Voters = [.. FindAny(Map.MapShard)?.Members.NodesOfVoters ?? []],
+            Clock = FindAny(Map.MapShard)?.ClockNow ?? 0,
+            Version = new(table.All.Select(static shard => shard.DesiredAt.Value).DefaultIfEmpty().Max()),
             MovedBytes = Loops.Sum(static loop => loop.MovedBytes),
             AutomaticSplits = Runner.Splits,
             Limits = Runner.Limits,
-            Asleep = Sleepers,
+            SleepingReplicas = SleepingReplicaCount,
         };
     }
 }

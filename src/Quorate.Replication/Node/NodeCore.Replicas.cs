@@ -11,7 +11,7 @@ namespace Quorate.Replication;
 /// </summary>
 public sealed partial class NodeCore
 {
-    internal bool Has(ShardId shard) => _replicas.ContainsKey(shard);
+    internal bool HasReplica(ShardId shard) => _replicas.ContainsKey(shard);
 
     /// <summary>
     /// Finds a replica or tombstone from any thread. The caller may read only its thread-safe members.
@@ -23,7 +23,7 @@ public sealed partial class NodeCore
     {
         Replica? replica = Peek(shard);
         Invariant.Holds(
-            replica is null or { Loop.IsSystem: true } || ControlTurns.IsAtRest,
+            replica is null or { Loop.IsSystem: true } || ControlTurns.AreDataLoopsPaused,
             $"a controller uses {shard} outside a control turn");
         return replica;
     }
@@ -32,15 +32,15 @@ public sealed partial class NodeCore
     internal Replica? Find(ShardId shard) => FindAny(shard) is { IsTombstoned: false } replica ? replica : null;
 
     /// <summary>Returns the loop for a replica that is about to be opened.</summary>
-    internal ShardLoop Assign(ShardId shard)
+    internal ShardLoop AssignLoop(ShardId shard)
     {
         ShardLoop loop = _assignment.Assign(shard, Keyspaces);
-        loop.Adopt(View);
+        loop.UpdateView(View);
         return loop;
     }
 
-    /// <inheritdoc cref="LoopAssignment.Forget"/>
-    internal void Unassign(ShardId shard) => _assignment.Forget(shard);
+    /// <inheritdoc cref="LoopAssignment.Unassign"/>
+    internal void UnassignLoop(ShardId shard) => _assignment.Unassign(shard);
 
     internal Prng SplitRandom(ulong use) => _random.Split(use);
 
@@ -59,59 +59,62 @@ public sealed partial class NodeCore
     }
 
     /// <summary>Quarantines the files of a damaged replica, and replaces it with a blank one. See Damage.md.</summary>
-    internal void Replace(Replica replica)
+    internal void ReplaceDamaged(Replica replica)
     {
         replica.AwaitsReplacement = false;
         if (!replica.IsDueForReplacement) { return; }
-        Probes.SetAside.Hit();
+        Probes.Quarantined.Hit();
         (ShardId shard, ShardLoop loop) = (replica.Shard, replica.Loop);
-        var mark = new RepairMark(replica.LastGeneration, replica.Promises);
+        var mark = new RepairMark(replica.LastGeneration, replica.PromisedPosition);
         mark.Write(Files, replica.Directory, replica.Damage!.Message);
         (ShardDescriptor descriptor, ReplicaId self) = ReplicaStore.ReadDescriptor(Files, shard);
-        var kept = new RecoveredShard(shard, replica.KeptState, LogPosition.Zero, [], []);
+        var retained = new RecoveredShard(shard, replica.RetainedHardState, LogPosition.Zero, [], []);
         RemoveReplica(replica);
-        var successor = new Replica(loop, descriptor, self, kept, loop.NextStream(), _random.Split(shard.Value));
-        successor.Replace(replica);
+        var successor = new Replica(loop, descriptor, self, retained, loop.NextUniqueId(), _random.Split(shard.Value));
+        successor.InheritCounters(replica);
         AddReplica(successor);
-        successor.Log.Open.Records.AddHardState(shard, kept.HardState);
-        Report(shard, "replica-set-aside", $"replica={self} promised={replica.Promises}");
+        successor.WalLane.OpenBatch.Records.AddHardState(shard, retained.HardState);
+        Report(shard, "replica-set-aside", $"replica={self} promised={replica.PromisedPosition}");
     }
 
     /// <summary>
     /// Creates the replica to which a leader or a candidate has sent a message. A candidate may need its vote, because
     /// the leader that added it may never have reached this node.
     /// </summary>
-    internal Replica? JoinFor(RaftMessage message)
+    internal Replica? CreateReplicaFor(RaftMessage message)
     {
         if (message is RequestVote) { Probes.JoinedByVote.Hit(); }
-        int machine = Config.Bootstrap.FirstOrDefault(known => known.Shard == message.Shard)?.Machine ?? 0;
-        return message.IsFromLeader || message is RequestVote ? Join(message.Shard, message.To, machine) : null;
+        int machine = Config.Bootstrap.FirstOrDefault(bootstrap => bootstrap.Shard == message.Shard)?.Machine ?? 0;
+        return message.IsFromLeader || message is RequestVote
+            ? CreateJoiningReplica(message.Shard, message.To, machine)
+            : null;
     }
 
     /// <summary>
     /// Creates an empty replica that was added to its shard. Returns null if that is refused or deferred; the peer then
     /// repeats its message.
     /// </summary>
-    internal Replica? Join(ShardId shard, ReplicaId self, int machine)
+    internal Replica? CreateJoiningReplica(ShardId shard, ReplicaId self, int machine)
     {
-        if (shard != ShardId.First && Config.Bootstrap.All(known => known.Shard != shard))
+        if (shard != ShardId.First && Config.Bootstrap.All(bootstrap => bootstrap.Shard != shard))
         {
-            Reconciler.Asked(shard, self);
+            Reconciler.OnMessageForMissingReplica(shard, self);
             return null;
         }
 
         // While the cluster group's replica is being repaired, its map may be too old to show which replicas have left.
-        if (Map.Places(shard) || Peek(ShardId.Cluster) is { IsRepaired: false }) { return null; }
-        if (Has(shard) || IsStopping || Config.Machines(shard, machine) is null) { return null; }
-        if (shard != ShardId.First && !ControlTurns.IsAtRest)
+        if (Map.ControlsPlacementOf(shard) || Peek(ShardId.Cluster) is { IsRepaired: false }) { return null; }
+        if (HasReplica(shard) || IsStopping || Config.Machines(shard, machine) is null) { return null; }
+        if (shard != ShardId.First && !ControlTurns.AreDataLoopsPaused)
         {
-            Control(() => Join(shard, self, machine));
+            RunInControlTurn(() => CreateJoiningReplica(shard, self, machine));
             return null;
         }
 
         var descriptor = new ShardDescriptor(shard, machine, []);
         ReplicaStore.Create(Files, descriptor, self);
-        var replica = new Replica(Assign(shard), descriptor, self, null, life: 0, _random.Split(shard.Value));
+        var replica =
+            new Replica(AssignLoop(shard), descriptor, self, null, incarnation: 0, _random.Split(shard.Value));
         AddReplica(replica);
         Report(shard, "replica-created", $"replica={self}");
         return replica;

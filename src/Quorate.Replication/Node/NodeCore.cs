@@ -14,11 +14,11 @@ public sealed partial class NodeCore : IDisposable
 {
     private readonly Prng _random;
     private readonly LoopAssignment _assignment;
-    private readonly PlacementReconciler _follower;
+    private readonly PlacementReconciler _placementReconciler;
     private readonly SplitReconciler _splits;
     private readonly GrowthReconciler _growth;
-    private readonly ClusterMove _move;
-    private readonly StallWatch _stalls;
+    private readonly ClusterMove _clusterMove;
+    private readonly DiskStallDetector _stalls;
     private readonly SiteWatch _sites;
     private ImmutableSortedDictionary<ShardId, Replica> _replicas = ImmutableSortedDictionary<ShardId, Replica>.Empty;
 
@@ -29,7 +29,7 @@ public sealed partial class NodeCore : IDisposable
         Session = session;
         Cache = new(config.BlockCacheBytes);
         var directories = new PeerDirectories(files);
-        View = new(GivenUpFile.Read(files), directories.Known);
+        View = new(LostMembersFile.Read(files), directories.Known);
         Loops =
         [
             .. Enumerable.Range(0, config.Loops)
@@ -40,9 +40,9 @@ public sealed partial class NodeCore : IDisposable
         Moves = new(config.Loops);
         Peers = new(this, directories);
         Reconciler = new(this);
-        _follower = new(this);
+        _placementReconciler = new(this);
         _splits = new(this);
-        _move = new(this, Reconciler);
+        _clusterMove = new(this, Reconciler);
         _growth = new(this);
         Runner = config.Placement is { } placement ? new(this, placement) : null;
         _stalls = new(this, Runner);
@@ -115,29 +115,29 @@ public sealed partial class NodeCore : IDisposable
     public bool DiskStalled => _stalls.IsStalled;
 
     /// <summary>The names of the keyspaces whose writes this node refuses for their quota. Any thread.</summary>
-    public ImmutableArray<string> OverQuota => Quotas.Reached;
+    public ImmutableArray<string> OverQuota => Quotas.OverQuota;
 
     /// <summary>
     /// The members that a forced recovery from quorum loss declared permanently lost, as recorded here. Any thread.
     /// </summary>
-    public ImmutableSortedSet<NodeId> GivenUpMembers => View.GivenUp.Members;
+    public ImmutableSortedSet<NodeId> LostMembers => View.LostMembers.Members;
 
     /// <summary>
     /// True while no replica may campaign, because the member may have been declared lost. Any thread.
     /// </summary>
-    public bool IsHeldBack => View.IsHeldBack;
+    public bool IsCampaignBlocked => View.IsCampaignBlocked;
 
     /// <summary>
-    /// True if <see cref="IsHeldBack"/> has lasted beyond <see cref="NodeConfig.StartWaitTicks"/>, because the standby
+    /// True if <see cref="IsCampaignBlocked"/> has lasted beyond <see cref="NodeConfig.StartWaitTicks"/>, because the standby
     /// region may have taken over. Any thread.
     /// </summary>
-    public bool AwaitsStandby => View.AwaitsStandby;
+    public bool AwaitsTakeoverCheck => View.AwaitsTakeoverCheck;
 
     /// <summary>The number of sleeping (quiescent) replicas. Any thread.</summary>
-    public int Sleepers => _replicas.Values.Count(static replica => replica.IsAsleep);
+    public int SleepingReplicaCount => _replicas.Values.Count(static replica => replica.IsAsleep);
 
     /// <summary>How often a sleeping replica has closed its files. Any thread.</summary>
-    public long Rested => Loops.Sum(static loop => loop.Sleep.Rested);
+    public long IdleCloseCount => Loops.Sum(static loop => loop.Sleep.IdleCloseCount);
 
     /// <summary>The bytes of all memtables; 0 without <see cref="NodeConfig.WriteMemoryBytes"/>. Any thread.</summary>
     public long UnflushedBytes => Loops.Sum(static loop => loop.WriteMemory.UnflushedBytes);
@@ -162,7 +162,7 @@ public sealed partial class NodeCore : IDisposable
 
     internal MoveBudget Moves { get; }
 
-    internal PeerRelations Peers { get; }
+    internal PeerProtocol Peers { get; }
 
     internal ReplicaReconciler Reconciler { get; }
 
@@ -170,7 +170,7 @@ public sealed partial class NodeCore : IDisposable
 
     internal MemberRecovery Recovery { get; }
 
-    internal StandbyWatch Standby { get; }
+    internal StandbyController Standby { get; }
 
     internal StartWait StartWait { get; }
 
@@ -181,7 +181,7 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>The ticks of the system loop.</summary>
     internal long Now => SystemLoop.Now;
 
-    internal long Age => SystemLoop.Age;
+    internal long TicksWithSkips => SystemLoop.TicksWithSkips;
 
     internal long Milliseconds => SystemLoop.Milliseconds;
 
@@ -194,8 +194,9 @@ public sealed partial class NodeCore : IDisposable
     internal long ReplicaChanges { get; private set; }
 
     /// <summary>True if the controllers have work for the next flush of the system loop.</summary>
-    internal bool HasNews =>
-        (Reconciler.HasNews || _follower.HasNews || ControlTurns.HasWork) && !ControlTurns.AwaitsLoop;
+    internal bool HasControllerWork =>
+        (Reconciler.HasPendingChanges || _placementReconciler.HasPendingWork || ControlTurns.HasWork)
+            && !ControlTurns.IsWaitingForPause;
 
     /// <inheritdoc cref="LoopAssignment.Of"/>
     public ShardLoop? LoopOf(ShardId shard) => _assignment.Of(shard);
@@ -203,21 +204,21 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>Finds the loops that must get a frame. Any thread.</summary>
     /// <param name="from">The peer that sent it.</param>
     /// <param name="frame">The frame.</param>
-    /// <param name="heardAt">
+    /// <param name="lastLivenessPeriod">
     /// State that the caller keeps for each connection, initially -1: the last period in which the system loop got a
     /// frame.
     /// </param>
     /// <returns>One bit for each index of a loop.</returns>
-    public uint LoopsFor(NodeId from, ReadOnlyMemory<byte> frame, ref long heardAt)
+    public uint LoopsFor(NodeId from, ReadOnlyMemory<byte> frame, ref long lastLivenessPeriod)
     {
         const uint SystemLoopOnly = 1;
         if (Loops.Length == 1 || frame.Length < PeerFrame.HeaderBytes) { return SystemLoopOnly; }
-        if (!View.Admits(from, PeerFrame.DirectoryOf(frame.Span))) { return SystemLoopOnly; }
+        if (!View.Admits(from, PeerFrame.ReadDirectoryId(frame.Span))) { return SystemLoopOnly; }
 
         // Every frame shows that the peer is alive, and the system loop gets at least two per heartbeat interval.
         long period = Now / Math.Max(1, Config.Raft.HeartbeatTicks / 2);
-        uint loops = period != heardAt || frame.Length == PeerFrame.HeaderBytes ? SystemLoopOnly : 0;
-        heardAt = period;
+        uint loops = period != lastLivenessPeriod || frame.Length == PeerFrame.HeaderBytes ? SystemLoopOnly : 0;
+        lastLivenessPeriod = period;
         for (frame = frame[PeerFrame.HeaderBytes..]; !frame.IsEmpty;)
         {
             if (!PeerFrame.TryNext(ref frame, out PeerItem item, out ReadOnlyMemory<byte> body)) { return loops | 1; }
@@ -229,32 +230,32 @@ public sealed partial class NodeCore : IDisposable
     }
 
     /// <inheritdoc cref="ControlTurns.Request"/>
-    public void Control(Action work) => ControlTurns.Request(work);
+    public void RunInControlTurn(Action work) => ControlTurns.Request(work);
 
     /// <summary>Calls <see cref="ShardLoop.Disconnected"/> on every loop.</summary>
     public void Disconnected(NodeId peer)
     {
-        foreach (ShardLoop loop in Loops) { loop.Send(() => loop.Disconnected(peer)); }
+        foreach (ShardLoop loop in Loops) { loop.RunOnLoop(() => loop.Disconnected(peer)); }
     }
 
     /// <summary>
     /// Frees the buffers that the loops keep for the next request. The host calls it on an idle node.
     /// </summary>
-    public void Rest()
+    public void ReleaseBuffers()
     {
-        foreach (ShardLoop loop in Loops) { loop.Send(loop.Rest); }
+        foreach (ShardLoop loop in Loops) { loop.RunOnLoop(loop.ReleaseBuffers); }
     }
 
     /// <summary>Begins a graceful stop: refuses new requests and transfers every leadership.</summary>
     public void BeginStop()
     {
         Publish(View with { IsStopping = true });
-        foreach (ShardLoop loop in Loops) { loop.Send(static () => { }); } // A dormant loop would notice late.
+        foreach (ShardLoop loop in Loops) { loop.RunOnLoop(static () => { }); } // A dormant loop would notice late.
     }
 
     /// <summary>What a <see cref="RecoveryPlan"/> must know of this member. It needs a control turn.</summary>
-    public RecoverySurvey Survey() =>
-        RecoverySurvey.Of(this, [.. _replicas.Values], [.. SystemLoop.Hearing.Heard.Keys]);
+    public RecoveryReport GetRecoveryReport() =>
+        RecoveryReport.Of(this, [.. _replicas.Values], [.. SystemLoop.Liveness.LivePeers.Keys]);
 
     /// <summary>Carries out an order of a <see cref="RecoveryPlan"/>. It needs a control turn.</summary>
     /// <returns>Null, or the reason why the order is refused.</returns>
@@ -264,21 +265,21 @@ public sealed partial class NodeCore : IDisposable
         return Recovery.Execute(order);
     }
 
-    /// <inheritdoc cref="MemberRecovery.LearnGivenUp"/>
-    public void LearnGivenUp(NodeId by, ImmutableArray<NodeId> members) => Recovery.LearnGivenUp(by, members);
+    /// <inheritdoc cref="MemberRecovery.MergeLostMembers"/>
+    public void LearnDeclaredLost(NodeId by, ImmutableArray<NodeId> members) => Recovery.MergeLostMembers(by, members);
 
-    /// <inheritdoc cref="MemberRecovery.Yield"/>
-    public void Yield(NodeId by, ImmutableArray<NodeId> members) => Recovery.Yield(by, members);
+    /// <inheritdoc cref="MemberRecovery.StopAsLost"/>
+    public void YieldToSurvivors(NodeId by, ImmutableArray<NodeId> members) => Recovery.StopAsLost(by, members);
 
     /// <summary>
     /// Records, for this run, the operator's confirmation that the standby region has not taken over.
     /// </summary>
-    public void RuleOutTakeover() => TakeoverWait.Clear();
+    public void RuleOutTakeover() => TakeoverWait.RuleOutTakeover();
 
     /// <summary>Completes all requests and closes the files. No loop may run. The host closes the log.</summary>
     public void Dispose()
     {
-        ControlTurns.IsAtRest = true;
+        ControlTurns.AreDataLoopsPaused = true;
         foreach (ShardLoop loop in Loops) { loop.Close(); }
         View = View with { IsStopping = true };
         foreach (Replica replica in _replicas.Values) { replica.Close(); }
@@ -289,7 +290,7 @@ public sealed partial class NodeCore : IDisposable
     internal void Publish(MemberView view)
     {
         View = view;
-        SystemLoop.Adopt(view);
+        SystemLoop.UpdateView(view);
     }
 
     /// <summary>
@@ -297,7 +298,7 @@ public sealed partial class NodeCore : IDisposable
     /// </summary>
     internal void MapPublished(ShardMap map)
     {
-        TakeoverWait.MapChanges(map);
+        TakeoverWait.OnMapChanging(map);
         Publish(View with { Map = map });
     }
 
@@ -305,7 +306,7 @@ public sealed partial class NodeCore : IDisposable
     internal void BeginTick(long unixMilliseconds)
     {
         Peers.Expire();
-        Clock.Tick(unixMilliseconds, Milliseconds, mayAsk: Level >= FeatureLevel.AgreedTime);
+        Clock.Tick(unixMilliseconds, Milliseconds, canPoll: Level >= FeatureLevel.AgreedTime);
         PublishClock();
         StartWait.Tick();
     }
@@ -315,10 +316,10 @@ public sealed partial class NodeCore : IDisposable
     {
         if (Now % Config.Raft.HeartbeatTicks == 0) { Peers.SendKeepalives(); }
         Reconciler.Tick();
-        _follower.Tick();
+        _placementReconciler.Tick();
         _splits.Tick();
         _growth.Tick();
-        _move.Tick();
+        _clusterMove.Tick();
         _stalls.Tick();
         _sites.Tick();
         Standby.Tick();
@@ -331,8 +332,8 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>Lets the controllers act on what has changed, at the start of a flush of the system loop.</summary>
     internal void RunControllers()
     {
-        if (Reconciler.HasNews) { Control(Reconciler.Reconcile); }
-        if (_follower.HasNews) { Control(_follower.Reconcile); }
+        if (Reconciler.HasPendingChanges) { RunInControlTurn(Reconciler.Reconcile); }
+        if (_placementReconciler.HasPendingWork) { RunInControlTurn(_placementReconciler.Reconcile); }
         ControlTurns.Advance();
         foreach ((ShardId shard, string damage) in _damageAtOpening)
         {
@@ -347,11 +348,11 @@ public sealed partial class NodeCore : IDisposable
     internal void MembersChanged(ShardId shard)
     {
         Peers.MembersChanged();
-        _follower.Note(shard);
+        _placementReconciler.MarkDirty(shard);
     }
 
-    /// <inheritdoc cref="PeerHearing.Hears"/>
-    internal bool Hears(NodeId member) => SystemLoop.Hearing.Hears(member);
+    /// <inheritdoc cref="PeerLiveness.IsLive"/>
+    internal bool IsLive(NodeId member) => SystemLoop.Liveness.IsLive(member);
 
     internal ByteWriter FrameTo(NodeId peer) => SystemLoop.FrameTo(peer, isUrgent: true);
 

@@ -12,7 +12,7 @@ namespace Quorate.Replication;
 internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : INodeVolumes
 {
     private ImmutableSortedDictionary<NodeId, MemberDisk> _disks = ImmutableSortedDictionary<NodeId, MemberDisk>.Empty;
-    private ImmutableSortedDictionary<ShardId, VolumeSize> _reported =
+    private ImmutableSortedDictionary<ShardId, VolumeSize> _reportedSizes =
         ImmutableSortedDictionary<ShardId, VolumeSize>.Empty;
 
     public IFileSystem Files { get; } = node.Config.VolumeFiles(node.Files);
@@ -20,8 +20,8 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
     /// <summary>See <see cref="KeepReplicasWhile"/>.</summary>
     public Func<ShardId, bool> HasUnrecordedFiles { get; private set; } = static _ => false;
 
-    /// <summary>See <see cref="MeasureCopiesWith"/>.</summary>
-    public Func<ShardId, double?> CopyLagOf { get; private set; } = static _ => null;
+    /// <summary>See <see cref="SetStandbyLagProvider"/>.</summary>
+    public Func<ShardId, double?> StandbyLagOf { get; private set; } = static _ => null;
 
     public long MoveBytesPerSecond => (node.Config.Placement ?? new()).MoveBytesPerSecond;
 
@@ -40,59 +40,61 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
     public ShardPlacements? PlacementsOf(ShardId volume) => node.Map.Placements?.Find(volume);
 
     public VolumeSize SizeOf(ShardId volume) =>
-        VolumeOf(volume)?.Size ?? _reported.GetValueOrDefault(volume, VolumeSize.Empty);
+        VolumeOf(volume)?.Size ?? _reportedSizes.GetValueOrDefault(volume, VolumeSize.Empty);
 
     public MemberDisk DiskOf(NodeId member) => _disks.GetValueOrDefault(member);
 
     public string ZoneOf(NodeId member) => node.Map.Placements?.Traits.GetValueOrDefault(member)?.Zone ?? "";
 
-    public ChunkGate? GateOf(ShardId index) =>
+    public ChunkGate? ChunkGateOf(ShardId index) =>
         node.Peek(index) is { IsTombstoned: false, Gate: { AwaitsChunks: true } gate } ? gate.Chunks : null;
 
-    public void MeasureCopiesWith(Func<ShardId, double?> lagOf) => CopyLagOf = lagOf;
+    public void SetStandbyLagProvider(Func<ShardId, double?> lagOf) => StandbyLagOf = lagOf;
 
     public void KeepReplicasWhile(Func<ShardId, bool> hasUnrecordedFiles) => HasUnrecordedFiles = hasUnrecordedFiles;
 
     /// <summary>Records the load report of a member, which may be this one.</summary>
-    public void Heard(NodeId member, NodeLoad load)
+    public void OnLoadReport(NodeId member, NodeLoad load)
     {
-        _disks = _disks.SetItem(member, new(load.TotalBytes, load.FreeBytes, load.Pressure >= PlacementPlan.Refuses));
-        foreach (HeldShard held in load.Shards)
+        _disks = _disks.SetItem(
+            member, new(load.TotalBytes, load.FreeBytes, load.Pressure >= PlacementPlan.RefusalPressure));
+        foreach (ReplicaLoad shardLoad in load.Shards)
         {
             // A follower may lag, so its report counts only if there is no earlier one.
-            if (held.Volume is { } size && (held.IsLeader || !_reported.ContainsKey(held.Shard)))
+            if (shardLoad.Volume is { } size && (shardLoad.IsLeader || !_reportedSizes.ContainsKey(shardLoad.Shard)))
             {
-                _reported = _reported.SetItem(held.Shard, size);
+                _reportedSizes = _reportedSizes.SetItem(shardLoad.Shard, size);
             }
         }
 
-        if (member != node.Config.Node || _reported.IsEmpty) { return; }
-        _reported = _reported.RemoveRange(_reported.Keys.Where(node.Keyspaces.IsDeleted));
+        if (member != node.Config.Node || _reportedSizes.IsEmpty) { return; }
+        _reportedSizes = _reportedSizes.RemoveRange(_reportedSizes.Keys.Where(node.Keyspaces.IsDeleted));
     }
 
     /// <summary>
     /// True if a member was heard recently. The timeout is longer than Raft's, because a new leader has yet to hear its
     /// followers, and a short restart must not end a move early.
     /// </summary>
-    public bool IsAlive(NodeId member) => node.Hears(member) || placement?.HasHeardLately(member) == true;
+    public bool IsAlive(NodeId member) => node.IsLive(member) || placement?.HasRecentContact(member) == true;
 
     /// <summary>See <see cref="NodeCore.AddVolume"/>.</summary>
-    public void Add(Keyspace seen, bool isCoded, Func<NodeId, bool> isConnected, Action<RequestOutcome> completed)
+    public void Add(Keyspace keyspace, bool isCoded, Func<NodeId, bool> isConnected, Action<RequestOutcome> completed)
     {
-        if (Settled(seen) is { } known)
+        if (OutcomeIfDecided(keyspace) is { } decided)
         {
-            completed(known);
+            completed(decided);
             return;
         }
 
-        if (node.Map.Placements is not { } table || node.Find(node.Map.Keeper) is not { } keeper)
+        if (node.Map.Placements is not { } table || node.Find(node.Map.MapShard) is not { } mapReplica)
         {
             completed(RequestOutcome.NoLeader);
             return;
         }
 
-        RequestOutcome choice = VolumePlaces.Choose(
-            Report(table, isConnected), seen, node.Keyspaces.Next, isCoded ? seen.Erasure : default,
+        RequestOutcome choice = VolumePlacer.Choose(
+            BuildPlacementReport(table, isConnected), keyspace, node.Keyspaces.Next,
+            isCoded ? keyspace.Erasure : default,
             out ImmutableArray<NodeId> places);
         if (choice != RequestOutcome.Done)
         {
@@ -100,35 +102,37 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
             return;
         }
 
-        keeper.Propose(new HostRequest(Answered)
+        mapReplica.Propose(new HostRequest(OnCompleted)
         {
-            Shard = keeper.Shard,
-            Command = HostCommand.AddVolume(new(seen.Shard, seen.Volumes.Length, isCoded, places)),
+            Shard = mapReplica.Shard,
+            Command = HostCommand.AddVolume(new(keyspace.Shard, keyspace.Volumes.Length, isCoded, places)),
         });
 
         // The command has no effect if the members have changed, or the cluster has the maximum of shards.
-        void Answered(RequestOutcome outcome) =>
-            completed(Settled(seen) ?? (outcome == RequestOutcome.Done ? RequestOutcome.TooBusy : outcome));
+        void OnCompleted(RequestOutcome outcome) =>
+            completed(
+                OutcomeIfDecided(keyspace) ?? (outcome == RequestOutcome.Done ? RequestOutcome.TooBusy : outcome));
     }
 
     private ReplicaVolume? VolumeOf(ShardId shard) =>
-        node.Peek(shard) is { IsTombstoned: false } one ? one.Volume : null;
+        node.Peek(shard) is { IsTombstoned: false } replica ? replica.Volume : null;
 
-    private RequestOutcome? Settled(Keyspace seen) =>
-        node.Keyspaces.Find(seen.Shard) is not { } now ? RequestOutcome.NoShard
-        : now.Volumes.Length > seen.Volumes.Length ? RequestOutcome.Done
+    private RequestOutcome? OutcomeIfDecided(Keyspace keyspace) =>
+        node.Keyspaces.Find(keyspace.Shard) is not { } current ? RequestOutcome.NoShard
+        : current.Volumes.Length > keyspace.Volumes.Length ? RequestOutcome.Done
         : node.IsStopping ? RequestOutcome.Stopping
         : null;
 
-    private PlacementReport Report(PlacementTable table, Func<NodeId, bool> isConnected)
+    private PlacementReport BuildPlacementReport(PlacementTable table, Func<NodeId, bool> isConnected)
     {
         IEnumerable<NodeFacts> members = placement?.Facts(table) ?? node.Map.Members.Select(member =>
             new NodeFacts(table.TraitsOf(member.Node))
             {
-                IsVoter = member.Part == ReplicaPart.Voter,
+                IsVoter = member.Role == ReplicaRole.Voter,
                 Mode = table.TraitsOf(member.Node).Mode,
             });
-        return new(table, [.. members.Select(one => isConnected(one.Node) ? one : one with { Silence = 1 })])
+        return new(table,
+            [.. members.Select(facts => isConnected(facts.Node) ? facts : facts with { UnreachableMilliseconds = 1 })])
         {
             Limits = node.Config.Placement?.Limits ?? new(),
         };

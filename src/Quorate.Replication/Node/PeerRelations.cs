@@ -7,28 +7,28 @@ namespace Quorate.Replication;
 /// The member-level part of the peer protocol. It decides which peers' frames (batches of messages) are accepted, sends
 /// keepalives, and handles the messages (items) that belong to no replica. It runs on event loop 0.
 /// </summary>
-internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
+internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
 {
     private long _reportedTick;
     private bool _mayHaveUnknownVoters;
 
-    private PeerHearing Hearing => node.SystemLoop.Hearing;
+    private PeerLiveness Liveness => node.SystemLoop.Liveness;
 
     /// <summary>Decides whether a peer's frame is accepted, and notes that the peer is alive.</summary>
     /// <exception cref="DiskException">The peer is new, and the disk failed to record it.</exception>
     public bool Admit(NodeId from, ulong directory)
     {
-        if (node.View.Fences(from))
+        if (node.View.IsFenced(from))
         {
-            node.Recovery.Notify(from);
+            node.Recovery.NotifyIfLost(from);
             return false;
         }
 
         try
         {
-            if (!directories.IsSame(from, directory))
+            if (!directories.VerifyOrRecord(from, directory))
             {
-                Disown(from, directory);
+                RejectChangedDirectory(from, directory);
                 return false;
             }
         }
@@ -37,17 +37,17 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
             return false; // A peer that cannot be recorded is ignored until there is room again.
         }
 
-        Hearing.Note(from);
-        Publish();
-        node.StartWait.Heard(from);
+        Liveness.RecordFrame(from);
+        PublishPeers();
+        node.StartWait.RecordContact(from);
         return true;
     }
 
     /// <summary>The connection to a peer broke.</summary>
     public void Disconnected(NodeId peer)
     {
-        Hearing.Forget(peer);
-        Publish();
+        Liveness.Remove(peer);
+        PublishPeers();
     }
 
     /// <summary>Notes that a replica may have members that this one has never met.</summary>
@@ -56,8 +56,8 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
     /// <summary>Forgets the peers that have been silent for too long.</summary>
     public void Expire()
     {
-        Hearing.Expire();
-        Publish();
+        Liveness.Expire();
+        PublishPeers();
     }
 
     /// <summary>Sends a keepalive, which is a frame with only a header, to each peer that needs one.</summary>
@@ -70,7 +70,7 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
 
         // The leaders that must contact a joining member may sleep until they get a frame from it.
         if (node.Replicas.Any()) { return; }
-        foreach (NodeId peer in Hearing.Known) { node.FrameTo(peer); }
+        foreach (NodeId peer in Liveness.ConnectedPeers) { node.FrameTo(peer); }
     }
 
     /// <summary>
@@ -79,17 +79,17 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
     /// </summary>
     public void GreetUnknownVoters()
     {
-        if (_mayHaveUnknownVoters) { node.Control(Greet); }
+        if (_mayHaveUnknownVoters) { node.RunInControlTurn(SendGreetings); }
     }
 
     /// <summary>
     /// Notifies a member that a forced recovery declared it lost. This is the only frame that such a member is sent.
     /// </summary>
-    public void SendGivenUp(NodeId to, ImmutableArray<NodeId> members)
+    public void SendDeclaredLost(NodeId to, ImmutableArray<NodeId> members)
     {
         var frame = new ByteWriter();
         frame.U64(node.DirectoryId);
-        PeerFrame.AddGivenUp(frame, members);
+        PeerFrame.AddLostMembers(frame, members);
         node.SystemLoop.Host.Send(to, frame.WrittenMemory, isUrgent: true);
     }
 
@@ -107,50 +107,51 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
 
             case PeerItem.Clearance:
                 if (body is not [0 or 1]) { return false; }
-                if (body[0] == 1) { node.TakeoverWait.Answer(from); }
-                else { node.TakeoverWait.Clear(); }
+                if (body[0] == 1) { node.TakeoverWait.ReplyTo(from); }
+                else { node.TakeoverWait.RuleOutTakeover(); }
                 return true;
 
             case PeerItem.Question:
-                if (PeerFrame.ReadQuestion(body) is not { } reported) { return false; }
-                node.Standby.Questions.Receive(from, reported.Step, reported.Question, reported.Applied);
+                if (PeerFrame.ReadDependencyQuery(body) is not { } query) { return false; }
+                node.Standby.Queries.Receive(from, query.Step, query.Question, query.Applied);
                 return true;
 
             case PeerItem.StandbyCopies:
-                if (PeerFrame.ReadCopies(body) is not { } copies) { return false; }
-                node.Runner?.Heard(from, copies);
+                if (PeerFrame.ReadStandbyReplicas(body) is not { } replicas) { return false; }
+                node.Runner?.RecordReport(from, replicas);
                 return true;
 
             case PeerItem.Load:
                 if (NodeLoad.Read(body) is not { } load) { return false; }
-                node.Runner?.Heard(from, load);
+                node.Runner?.RecordReport(from, load);
                 return true;
 
             case PeerItem.LeadElsewhere:
-                if (!PeerFrame.TryReadLeadElsewhere(body, out ShardId shard, out NodeId leader)) { return false; }
-                node.Runner?.LeadElsewhere(shard, leader);
+                if (!PeerFrame.TryReadTransferRequest(body, out ShardId shard, out NodeId leader)) { return false; }
+                node.Runner?.TransferLeadership(shard, leader);
                 return true;
 
             case PeerItem.Disowned:
-                if (!PeerFrame.TryReadDisowned(body, out ulong disowned)) { return false; }
-                if (disowned != node.DirectoryId || !IsReportDue()) { return true; }
-                node.Report(default, NodeEvent.Disowned, $"by={from} directory={disowned:x16} reason=\"the peer knows "
+                if (!PeerFrame.TryReadDirectoryMismatch(body, out ulong rejectedDirectory)) { return false; }
+                if (rejectedDirectory != node.DirectoryId || !IsReportDue()) { return true; }
+                node.Report(default, NodeEvent.DirectoryMismatch,
+                    $"by={from} directory={rejectedDirectory:x16} reason=\"the peer knows "
                     + "this member by a different data directory, so its votes and log are lost\"");
                 return true;
 
             case PeerItem.GivenUp:
-                if (!PeerFrame.TryReadGivenUp(body, out ImmutableArray<NodeId> givenUp)) { return false; }
-                node.LearnGivenUp(from, givenUp);
+                if (!PeerFrame.TryReadLostMembers(body, out ImmutableArray<NodeId> lostMembers)) { return false; }
+                node.LearnDeclaredLost(from, lostMembers);
                 return true;
 
             case PeerItem.ClockQuestion:
-                if (!PeerFrame.TryReadClockQuestion(body, out long asked)) { return false; }
-                if (node.Clock.AnswerTo(asked) is { } own) { PeerFrame.AddClockAnswer(node.FrameTo(from), own); }
+                if (!PeerFrame.TryReadClockQuestion(body, out long askedAt)) { return false; }
+                if (node.Clock.AnswerTo(askedAt) is { } reply) { PeerFrame.AddClockAnswer(node.FrameTo(from), reply); }
                 return true;
 
             case PeerItem.ClockAnswer:
                 if (!PeerFrame.TryReadClockAnswer(body, out ClockAnswer answer)) { return false; }
-                node.Clock.Heard(from, answer);
+                node.Clock.OnAnswer(from, answer);
                 node.PublishClock();
                 return true;
 
@@ -159,14 +160,14 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
         }
     }
 
-    private void Publish()
+    private void PublishPeers()
     {
-        if (node.View.Heard == Hearing.Heard && node.View.Directories == directories.Known) { return; }
-        node.Publish(node.View with { Heard = Hearing.Heard, Directories = directories.Known });
+        if (node.View.LivePeers == Liveness.LivePeers && node.View.Directories == directories.Known) { return; }
+        node.Publish(node.View with { LivePeers = Liveness.LivePeers, Directories = directories.Known });
         node.PublishClock(); // The clock waits for the answers of the live voters.
     }
 
-    private void Greet()
+    private void SendGreetings()
     {
         var unknownVoters = new SortedSet<NodeId>();
         foreach (Replica replica in node.Replicas.Where(static replica => replica.IsVoter))
@@ -182,11 +183,11 @@ internal sealed class PeerRelations(NodeCore node, PeerDirectories directories)
 
     // The peer has lost its votes and its log with its data directory, so its frames are ignored. It is notified, so
     // that its operator finds out.
-    private void Disown(NodeId from, ulong directory)
+    private void RejectChangedDirectory(NodeId from, ulong directory)
     {
-        Probes.Disowned.Hit();
+        Probes.DirectoryMismatch.Hit();
         if (!IsReportDue()) { return; }
-        PeerFrame.AddDisowned(node.FrameTo(from), directory);
+        PeerFrame.AddDirectoryMismatch(node.FrameTo(from), directory);
         node.Report(
             default, "peer-disowned",
             $"node={from} directory={directory:x16} reason=\"the peer restarted without its data directory\"");

@@ -16,56 +16,57 @@ internal sealed class QuotaWatch(NodeCore node)
     // For each shard: the earliest tick of the next space reclamation, and the applied index and change count at the
     // last one.
     private readonly Dictionary<ShardId, (long NextTick, LogIndex Applied, ulong? Changes)> _reclaims = [];
-    private readonly ImmutableSortedDictionary<ShardId, long>.Builder _reported =
+    private readonly ImmutableSortedDictionary<ShardId, long>.Builder _reportedSizes =
         ImmutableSortedDictionary.CreateBuilder<ShardId, long>();
 
-    private KeyspaceList _list = KeyspaceList.Empty;
-    private Keyspace[] _limited = [];
+    private KeyspaceList _lastKeyspaces = KeyspaceList.Empty;
+    private Keyspace[] _keyspacesWithQuota = [];
 
     /// <summary>The names of the keyspaces that had reached their quota at the last measurement. Any thread.</summary>
-    public ImmutableArray<string> Reached { get; private set; } = [];
+    public ImmutableArray<string> OverQuota { get; private set; } = [];
 
     private QuotaGate Gate => node.SystemLoop.Quota;
 
     /// <summary>
     /// Records a load report. A follower may lag, so its size counts only if there is no earlier one.
     /// </summary>
-    public void Heard(NodeLoad load)
+    public void OnLoadReport(NodeLoad load)
     {
-        foreach (HeldShard held in load.Shards)
+        foreach (ReplicaLoad shardLoad in load.Shards)
         {
-            if (!held.IsLeader && _reported.ContainsKey(held.Shard)) { continue; }
-            _reported[held.Shard] = held.Bytes - held.DeadBytes;
+            if (!shardLoad.IsLeader && _reportedSizes.ContainsKey(shardLoad.Shard)) { continue; }
+            _reportedSizes[shardLoad.Shard] = shardLoad.Bytes - shardLoad.DeadBytes;
         }
 
-        Gate.Forget();
-        node.Publish(node.View with { ReportedSizes = _reported.ToImmutable() });
+        Gate.InvalidateTotals();
+        node.Publish(node.View with { ReportedSizes = _reportedSizes.ToImmutable() });
     }
 
     /// <summary>Measures the keyspaces that have a quota, once a second.</summary>
     public void Tick()
     {
         if (node.Now % Math.Max(1, PeriodMilliseconds / node.Config.TickMilliseconds) != 0) { return; }
-        if (_list != node.Keyspaces)
+        if (_lastKeyspaces != node.Keyspaces)
         {
-            _list = node.Keyspaces;
-            _limited = [.. _list.All.Where(static keyspace => keyspace.QuotaBytes > 0)];
-            foreach (ShardId gone in _reclaims.Keys.Union(_reported.Keys).Where(_list.IsDeleted).ToArray())
+            _lastKeyspaces = node.Keyspaces;
+            _keyspacesWithQuota = [.. _lastKeyspaces.All.Where(static keyspace => keyspace.QuotaBytes > 0)];
+            foreach (ShardId deleted in _reclaims.Keys.Union(_reportedSizes.Keys).Where(_lastKeyspaces.IsDeleted)
+                .ToArray())
             {
-                _reclaims.Remove(gone);
-                _reported.Remove(gone);
+                _reclaims.Remove(deleted);
+                _reportedSizes.Remove(deleted);
             }
         }
 
-        if (_limited.Length > 0 || !Reached.IsEmpty) { node.Control(MeasureAll); }
+        if (_keyspacesWithQuota.Length > 0 || !OverQuota.IsEmpty) { node.RunInControlTurn(MeasureAll); }
     }
 
     private void MeasureAll()
     {
-        Gate.Forget();
-        ImmutableArray<string> before = Reached;
-        Keyspace[] reached = [.. _limited.Where(Measure)];
-        Reached = [.. reached.Select(static keyspace => keyspace.Name)];
+        Gate.InvalidateTotals();
+        ImmutableArray<string> before = OverQuota;
+        Keyspace[] reached = [.. _keyspacesWithQuota.Where(Measure)];
+        OverQuota = [.. reached.Select(static keyspace => keyspace.Name)];
         foreach (Keyspace keyspace in reached.ExceptBy(before, static keyspace => keyspace.Name))
         {
             node.ReportAlarming(
@@ -74,18 +75,18 @@ internal sealed class QuotaWatch(NodeCore node)
                 + "effect=\"writes are refused until data is deleted or --quota-bytes is raised\"");
         }
 
-        foreach (string name in before.Except(Reached)) { node.Report(default, "quota-cleared", $"keyspace={name}"); }
+        foreach (string name in before.Except(OverQuota)) { node.Report(default, "quota-cleared", $"keyspace={name}"); }
     }
 
     // Returns true if the keyspace has reached its quota.
     private bool Measure(Keyspace keyspace)
     {
         bool isEnforced = node.Find(keyspace.Shard) is { } first ? Gate.IsEnforced(first)
-            : keyspace.ShardsWhere(static role => role.KeepsFiles).Any();
+            : keyspace.ShardsWhere(static role => role.StoresFiles).Any();
         if (!isEnforced) { return false; }
         Replica[] replicas =
         [
-            .. keyspace.ShardsWhere(static role => !role.KeepsFiles && !role.IsPlanned)
+            .. keyspace.ShardsWhere(static role => !role.StoresFiles && !role.IsPendingSplit)
                 .Select(node.Find).OfType<Replica>(),
         ];
 
@@ -106,11 +107,11 @@ internal sealed class QuotaWatch(NodeCore node)
         if (!isReached && changes is not null) { _reclaims[replica.Shard] = (next, applied, null); }
 
         // A memtable keeps every overwritten value, and may be larger than a small quota.
-        bool isWorthIt = isReached ? replica.Changes != changes : replica.Engine.UnflushedBytes > share / 4;
-        if (!isWorthIt || node.Now < next || replica.Applied == applied || node.DiskNearlyFull) { return; }
+        bool hasGarbage = isReached ? replica.ChangeCounter != changes : replica.Engine.UnflushedBytes > share / 4;
+        if (!hasGarbage || node.Now < next || replica.Applied == applied || node.DiskNearlyFull) { return; }
         long pause = Math.Max(MinReclaimPauseMilliseconds, replica.LastSize / ReclaimBytesPerMillisecond);
         next = node.Now + (pause / node.Config.TickMilliseconds);
-        _reclaims[replica.Shard] = (next, replica.Applied, isReached ? replica.Changes : null);
+        _reclaims[replica.Shard] = (next, replica.Applied, isReached ? replica.ChangeCounter : null);
         replica.Reclaim();
     }
 }

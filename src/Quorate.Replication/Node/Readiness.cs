@@ -78,15 +78,15 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
 
     // The map learns of a change of voters only from the shard's leader, so the member's own replica may know better.
     private static bool LacksQuorum(ReadinessFacts facts) =>
-        (facts.Holders > 0 && 2 * facts.ReachableHolders <= facts.Holders)
-        || (!facts.IsShardElsewhere && facts.Voters > 0 && 2 * facts.ReachableVoters <= facts.Voters);
+        (facts.HostingMembers > 0 && 2 * facts.ReachableHostingMembers <= facts.HostingMembers)
+        || (!facts.IsShardRemote && facts.Voters > 0 && 2 * facts.ReachableVoters <= facts.Voters);
 
     private bool IsDone(ReadinessFacts facts) => Step switch
     {
         ReadinessStep.Promotion => !facts.IsLearner || facts.IsStandby,
         ReadinessStep.Levels => KnowsLevel(facts),
         ReadinessStep.Shard when facts.Keyspaces.Find(Shard) is null => true, // It was deleted meanwhile.
-        ReadinessStep.Shard when facts.IsShardElsewhere => !LacksQuorum(facts),
+        ReadinessStep.Shard when facts.IsShardRemote => !LacksQuorum(facts),
         _ => facts.IsConfirmed,
     };
 
@@ -151,12 +151,12 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
 
     private ReadinessVerdict Verdict(TimeSpan pause)
     {
-        string? objection = Step switch
+        string? notReadyReason = Step switch
         {
             ReadinessStep.Ready => null,
             ReadinessStep.CatchUp => CatchingUp,
             _ => $"starting: waiting for {Subject}",
         };
-        return new(objection, pause, [.. _warnings]);
+        return new(notReadyReason, pause, [.. _warnings]);
     }
 }

@@ -73,13 +73,13 @@ public sealed record ReadinessFacts
     /// <summary>
     /// True if other members hold <see cref="Readiness.Shard"/>, and this one is not assigned a replica.
     /// </summary>
-    public bool IsShardElsewhere { get; init; }
+    public bool IsShardRemote { get; init; }
 
     /// <summary>How many members hold that shard.</summary>
-    public int Holders { get; init; }
+    public int HostingMembers { get; init; }
 
     /// <summary>How many of them are this member or connected to it.</summary>
-    public int ReachableHolders { get; init; }
+    public int ReachableHostingMembers { get; init; }
 
     /// <summary>The number of the shard's voters according to this member's replica; 0 if it has none.</summary>
     public int Voters { get; init; }
@@ -109,7 +109,8 @@ public enum ReadinessCause
 public sealed record ReadinessWarning(string Missing, ReadinessCause Cause);
 
 /// <summary>What a member does next.</summary>
-/// <param name="Objection">What its health checks report; null if it is ready.</param>
+/// <param name="NotReadyReason">What its health checks report; null if it is ready.</param>
 /// <param name="Pause">How long it pauses before it gathers facts again.</param>
 /// <param name="Warnings">The waits that this decision has abandoned.</param>
-public sealed record ReadinessVerdict(string? Objection, TimeSpan Pause, ImmutableArray<ReadinessWarning> Warnings);
+public sealed record ReadinessVerdict(
+    string? NotReadyReason, TimeSpan Pause, ImmutableArray<ReadinessWarning> Warnings);

@@ -17,25 +17,25 @@ internal sealed class ReplicaReconciler(NodeCore node)
 {
     private const int MaxJobs = 8; // These jobs mostly wait for the disk.
 
-    private readonly SortedDictionary<ShardId, ReplicaId> _wanted = [];
+    private readonly SortedDictionary<ShardId, ReplicaId> _toCreate = [];
 
     // Discarded replicas, each with the shard that stores the map, and the index at which the map dropped the replica.
-    private readonly SortedDictionary<ShardId, (ShardId Keeper, LogIndex At)> _gone = [];
-    private readonly SortedSet<ShardId> _noted = [];
-    private readonly SortedSet<ShardId> _working = []; // A job is changing their files, or is about to.
+    private readonly SortedDictionary<ShardId, (ShardId Keeper, LogIndex At)> _toDelete = [];
+    private readonly SortedSet<ShardId> _toCompare = [];
+    private readonly SortedSet<ShardId> _inProgress = []; // A job is changing their files, or is about to.
 
     // Split children that a standby takeover creates from their parents' files.
     private readonly SortedSet<ShardId> _rebuilt = [];
     private readonly List<Replica> _receiving = []; // Discarded, but a job would create the directory again.
     private Keyspace? _cluster; // Describes the cluster group like a keyspace.
-    private ShardMap? _seen;
+    private ShardMap? _lastMap;
     private long _retryTick;
 
     /// <summary>True if the map or a replica has changed since the last comparison.</summary>
-    public bool HasNews => _noted.Count > 0 || !ReferenceEquals(_seen, node.Map);
+    public bool HasPendingChanges => _toCompare.Count > 0 || !ReferenceEquals(_lastMap, node.Map);
 
     /// <summary>True while files are being created, or are yet to be deleted.</summary>
-    public bool IsBusy => _noted.Count + _gone.Count + _working.Count > 0;
+    public bool IsBusy => _toCompare.Count + _toDelete.Count + _inProgress.Count > 0;
 
     private bool IsRemovedStandby => node.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent
         && node.Peek(ShardId.Cluster) is { IsTombstoned: true };
@@ -46,29 +46,29 @@ internal sealed class ReplicaReconciler(NodeCore node)
     /// </summary>
     public void Reconcile()
     {
-        if (!HasNews) { return; }
+        if (!HasPendingChanges) { return; }
         ShardMap map = node.Map;
-        IEnumerable<ShardId> shards = (_seen is null ? null : map.ChangedSince(_seen)) ?? [.. node.Shards, .. map.Keyspaces.Shards, ShardId.First];
-        _seen = map;
-        ShardId[] compared = [.. _noted.Union(IsRemovedStandby ? node.Shards : shards)];
-        _noted.Clear();
+        IEnumerable<ShardId> shards = (_lastMap is null ? null : map.ChangedSince(_lastMap)) ?? [.. node.Shards, .. map.Keyspaces.Shards, ShardId.First];
+        _lastMap = map;
+        ShardId[] compared = [.. _toCompare.Union(IsRemovedStandby ? node.Shards : shards)];
+        _toCompare.Clear();
         foreach (ShardId shard in compared) { Compare(shard); }
-        WorkNext();
+        StartPendingJobs();
     }
 
     /// <summary>
     /// Schedules the deletion of a replica that was found at startup, and that the flushed map has dropped.
     /// </summary>
-    public void FoundGone(ShardId shard) => _gone[shard] = (node.Map.Keeper, LogIndex.Zero);
+    public void ScheduleDeletion(ShardId shard) => _toDelete[shard] = (node.Map.MapShard, LogIndex.Zero);
 
     /// <summary>Schedules another comparison of a shard, even if the map has not changed.</summary>
-    public void Note(ShardId shard) => _noted.Add(shard);
+    public void ScheduleComparison(ShardId shard) => _toCompare.Add(shard);
 
     /// <summary>Creates this node's replica as an initial voter of the cluster group, unless it exists.</summary>
-    public void CreateInitialClusterVoter(ImmutableArray<ReplicaPlace> voters, ReplicaId self)
+    public void CreateInitialClusterVoter(ImmutableArray<ReplicaLocation> voters, ReplicaId self)
     {
         _cluster ??= new("", ShardId.Cluster, node.Config.ClusterMachine, voters, QuotaBytes: 0);
-        Begin(ShardId.Cluster, self);
+        RequestCreation(ShardId.Cluster, self);
     }
 
     /// <summary>
@@ -76,7 +76,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     /// created. It does nothing for an unknown or deleted keyspace; the peer repeats its message. It also does nothing
     /// if the map places the shard, because the message may be for a replica that has left.
     /// </summary>
-    public void Asked(ShardId shard, ReplicaId self)
+    public void OnMessageForMissingReplica(ShardId shard, ReplicaId self)
     {
         if (shard == ShardId.Cluster)
         {
@@ -86,17 +86,17 @@ internal sealed class ReplicaReconciler(NodeCore node)
             _cluster ??= new("", ShardId.Cluster, node.Config.ClusterMachine, [], QuotaBytes: 0);
         }
 
-        if (node.Map.Places(shard) || Find(shard) is not { } keyspace || keyspace.Voters.Any(voter => voter.Node == node.Config.Node)) { return; }
-        Begin(shard, self);
+        if (node.Map.ControlsPlacementOf(shard) || KeyspaceOf(shard) is not { } keyspace || keyspace.Voters.Any(voter => voter.Node == node.Config.Node)) { return; }
+        RequestCreation(shard, self);
     }
 
     /// <summary>
     /// True if this standby member has no data for the child of a split, but an ancestor shard here still has its rows.
     /// </summary>
     public bool CanRebuild(ShardId shard) =>
-        node.Keyspaces.Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
-        && node.Map.Wants(node.Config.Node, shard)
-        && node.Peek(shard) is null or { KnowsNoMembers: true, IsBlank: false, IsTombstoned: false }
+        node.Keyspaces.Find(shard)?.SplitThatCreated(shard) is { Voters.IsEmpty: false } split
+        && node.Map.ShouldHost(node.Config.Node, shard)
+        && node.Peek(shard) is null or { IsUninitialized: true, IsBlank: false, IsTombstoned: false }
         && ((node.Peek(split.Parent) is { IsTombstoned: false } parent && parent.Splits.CanSupplyRowsOf(shard))
             || CanRebuild(split.Parent));
 
@@ -107,25 +107,25 @@ internal sealed class ReplicaReconciler(NodeCore node)
     /// </summary>
     public void Rebuild(ShardId shard)
     {
-        if (!CanRebuild(shard) || Find(shard)?.SplitInto(shard) is not { } split) { return; }
+        if (!CanRebuild(shard) || KeyspaceOf(shard)?.SplitThatCreated(shard) is not { } split) { return; }
         if (node.Find(split.Parent)?.Splits.HasFlushedRowsOf(shard) != true) { return; }
         _rebuilt.Add(shard);
         if (node.Find(shard) is { } empty) { Discard(empty); }
         Compare(shard);
-        WorkNext();
+        StartPendingJobs();
     }
 
     /// <summary>Retries the pending creations and deletions once per heartbeat interval.</summary>
     public void Tick()
     {
-        bool hasWork = _wanted.Count + _gone.Count > 0;
-        if (hasWork && node.Now % node.Config.Raft.HeartbeatTicks == 0) { node.Control(WorkNext); }
+        bool hasWork = _toCreate.Count + _toDelete.Count > 0;
+        if (hasWork && node.Now % node.Config.Raft.HeartbeatTicks == 0) { node.RunInControlTurn(StartPendingJobs); }
     }
 
-    private void Begin(ShardId shard, ReplicaId self) => node.Control(() =>
+    private void RequestCreation(ShardId shard, ReplicaId self) => node.RunInControlTurn(() =>
     {
-        Want(shard, self);
-        WorkNext();
+        ScheduleCreation(shard, self);
+        StartPendingJobs();
     });
 
     // A replica of the first shard that knows no members has joined later, and is not an initial voter.
@@ -133,31 +133,35 @@ internal sealed class ReplicaReconciler(NodeCore node)
         (first is { ClusterRecords.State: ClusterRecordsState.Kept } && first.Membership.All.Any())
         || first?.ClusterRecords.ClusterGroupVoters.Any(voter => voter.Node == node.Config.Node) == true;
 
-    private Keyspace? Find(ShardId shard) =>
+    private Keyspace? KeyspaceOf(ShardId shard) =>
         shard == ShardId.Cluster ? _cluster
-        : shard == ShardId.First ? new("default", shard, node.Config.Bootstrap.First(static known => known.Shard == ShardId.First).Machine, [], QuotaBytes: 0)
+        : shard == ShardId.First ? new("default", shard, node.Config.Bootstrap.First(static bootstrap => bootstrap.Shard == ShardId.First).Machine, [], QuotaBytes: 0)
         : node.Keyspaces.Find(shard);
 
     private void Compare(ShardId shard)
     {
-        if (node.FindAny(shard) is { } here && node.Map.IsDoneWith(node.Config.Node, shard, here.Id, here.IsTombstoned)) { Discard(here); }
+        if (node.FindAny(shard) is { } local && node.Map.MayDiscard(node.Config.Node, shard, local.Id, local.IsTombstoned)) { Discard(local); }
         if (IsRemovedStandby)
         {
             // No quorum needs its replicas, so it does not wait until each shard has told it of the removal.
-            Replica? left = node.Map.Places(shard) ? node.FindAny(shard) : null;
-            if (left is { IsVoter: false, Volume: null or { IsSpare: true } }) { Discard(left); }
+            Replica? removed = node.Map.ControlsPlacementOf(shard) ? node.FindAny(shard) : null;
+            if (removed is { IsVoter: false, Volume: null or { IsRedundant: true } }) { Discard(removed); }
             return;
         }
 
-        if (node.Map.ReplicaOn(node.Config.Node, shard) is { IsNone: false } self) { Want(shard, self); }
+        if (node.Map.ReplicaToCreateOn(node.Config.Node, shard) is { IsNone: false } self)
+        {
+            ScheduleCreation(shard, self);
+        }
     }
 
     // A replica is not created while its predecessor's files exist. The shard is compared again after their deletion.
-    private void Want(ShardId shard, ReplicaId self)
+    private void ScheduleCreation(ShardId shard, ReplicaId self)
     {
-        if (!node.Has(shard) && !_working.Contains(shard) && !_gone.ContainsKey(shard) && HasInitialState(shard, self))
+        if (!node.HasReplica(shard) && !_inProgress.Contains(shard) && !_toDelete.ContainsKey(shard)
+            && HasInitialState(shard, self))
         {
-            _wanted[shard] = self;
+            _toCreate[shard] = self;
         }
     }
 
@@ -171,7 +175,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
     // A standby member also starts the child from the parent's files. If it waited for a snapshot, it would lack these
     // slots meanwhile.
     private GroupSplit? StandbySplitFor(ShardId shard) =>
-        node.View.Standby != StandbyState.None && Find(shard)?.SplitInto(shard) is { Voters.IsEmpty: false } split
+        node.View.Standby != StandbyState.None
+            && KeyspaceOf(shard)?.SplitThatCreated(shard) is { Voters.IsEmpty: false } split
         && node.Find(split.Parent) is { } parent && parent.Splits.CanSupplyRowsOf(shard)
         && (_rebuilt.Contains(shard) || !SkipsSplit(parent, split))
             ? split
@@ -185,33 +190,33 @@ internal sealed class ReplicaReconciler(NodeCore node)
         : parent.Gate.DelaysSnapshot && !parent.Splits.HasSplitOff(split.Child.Shard) && split.Stage >= SplitStage.Held;
 
     private GroupSplit? VoterSplitFor(ShardId shard, ReplicaId self) =>
-        Find(shard)?.SplitInto(shard) is { Stage: < SplitStage.Held } split
+        KeyspaceOf(shard)?.SplitThatCreated(shard) is { Stage: < SplitStage.Held } split
         && split.Voters.Contains(new(self, node.Config.Node))
         && (split.Stage == SplitStage.Begun || node.Find(split.Parent) is not null) ? split : null;
 
     // The map may have assigned the replica to another node meanwhile.
-    private bool IsWanted(ShardId shard, ReplicaId self) => !node.Map.Places(shard) || node.Map.ReplicaOn(node.Config.Node, shard) == self;
+    private bool IsWanted(ShardId shard, ReplicaId self) => !node.Map.ControlsPlacementOf(shard) || node.Map.ReplicaToCreateOn(node.Config.Node, shard) == self;
 
-    private void WorkNext()
+    private void StartPendingJobs()
     {
         if (node.IsStopping || node.Now < _retryTick) { return; }
-        if (_gone.Count > 0) { ForgetGone(); }
+        if (_toDelete.Count > 0) { DeleteDiscarded(); }
 
         // A map that is being rebuilt may be older than the one that this node had, and could bring back a replica that
         // has left.
-        if (node.FindAny(node.Map.Keeper) is { IsRepaired: false }) { return; }
-        while (_wanted.Count > 0 && _working.Count < MaxJobs)
+        if (node.FindAny(node.Map.MapShard) is { IsRepaired: false }) { return; }
+        while (_toCreate.Count > 0 && _inProgress.Count < MaxJobs)
         {
-            (ShardId shard, ReplicaId self) = _wanted.First();
-            _wanted.Remove(shard);
-            if (node.Has(shard)) { continue; }
-            if (Find(shard) is { } keyspace && IsWanted(shard, self)) { Create(shard, keyspace, self); }
+            (ShardId shard, ReplicaId self) = _toCreate.First();
+            _toCreate.Remove(shard);
+            if (node.HasReplica(shard)) { continue; }
+            if (KeyspaceOf(shard) is { } keyspace && IsWanted(shard, self)) { Create(shard, keyspace, self); }
             else
             {
                 // The replica is no longer wanted. Any files that a full disk has left of it hold no votes or entries.
-                Work(shard, "delete", () => ReplicaStore.DeleteShard(node.Files, shard), isDone =>
+                RunFileJob(shard, "delete", () => ReplicaStore.DeleteShard(node.Files, shard), succeeded =>
                 {
-                    if (!isDone) { _wanted.TryAdd(shard, self); }
+                    if (!succeeded) { _toCreate.TryAdd(shard, self); }
                 });
             }
         }
@@ -221,13 +226,13 @@ internal sealed class ReplicaReconciler(NodeCore node)
     private void Create(ShardId shard, Keyspace keyspace, ReplicaId self)
     {
         GroupSplit? split = SplitFor(shard, self);
-        ImmutableArray<ReplicaPlace> voters =
-            split?.Voters ?? (keyspace.SplitInto(shard) is null ? keyspace.VotersOf(shard) : []);
-        bool isFirst = voters.Contains(new(self, node.Config.Node));
-        if (!isFirst && split is null) { voters = []; }
+        ImmutableArray<ReplicaLocation> voters =
+            split?.Voters ?? (keyspace.SplitThatCreated(shard) is null ? keyspace.VotersOf(shard) : []);
+        bool isInitialVoter = voters.Contains(new(self, node.Config.Node));
+        if (!isInitialVoter && split is null) { voters = []; }
         var descriptor = new ShardDescriptor(shard, keyspace.MachineOf(shard), voters)
         {
-            Slots = keyspace.FirstSlotsOf(shard),
+            Slots = keyspace.InitialSlotsOf(shard),
         };
         if (node.Config.Machines(descriptor.Shard, descriptor.Machine) is null)
         {
@@ -244,32 +249,32 @@ internal sealed class ReplicaReconciler(NodeCore node)
             return;
         }
 
-        ShardLoop loop = node.Assign(shard);
-        UsedNumbers used = loop.UsedOf(shard);
+        ShardLoop loop = node.AssignLoop(shard);
+        UsedNumbers used = loop.UsedNumbersOf(shard);
         Replica? created = null;
-        Work(
+        RunFileJob(
             descriptor.Shard,
             "create",
             () =>
             {
                 // An attempt to start from the parent's files may have left some of them.
-                if (keyspace.SplitInto(shard) is not null) { ReplicaStore.DeleteShard(node.Files, shard); }
+                if (keyspace.SplitThatCreated(shard) is not null) { ReplicaStore.DeleteShard(node.Files, shard); }
                 ReplicaStore.Create(node.Files, descriptor, self);
-                created = new Replica(loop, descriptor, self, recovered: null, life: 0, random, used);
+                created = new Replica(loop, descriptor, self, recovered: null, incarnation: 0, random, used);
             },
-            isDone =>
+            succeeded =>
             {
-                if (!isDone)
+                if (!succeeded)
                 {
-                    _wanted.TryAdd(descriptor.Shard, self);
+                    _toCreate.TryAdd(descriptor.Shard, self);
                     return;
                 }
 
                 // ShardLoop.TryHandOff may have allocated sequence numbers while the job ran.
                 if (used.Requests is not null) { created!.ContinueAfter(used); }
                 node.AddReplica(created!);
-                if (isFirst) { loop.FirstElections.Add(created!, voters); }
-                if (used.Generation > 0) { Probes.CameBack.Hit(); }
+                if (isInitialVoter) { loop.FirstElections.Add(created!, voters); }
+                if (used.Generation > 0) { Probes.ShardReturned.Hit(); }
                 node.Report(descriptor.Shard, "replica-created", $"replica={self} keyspace={keyspace.Name}");
             });
     }
@@ -278,40 +283,44 @@ internal sealed class ReplicaReconciler(NodeCore node)
     private void CreateFromParent(GroupSplit split, ShardDescriptor descriptor, ReplicaId self, Prng random)
     {
         // The parent notifies this class once the child's rows are flushed.
-        if (node.Find(split.Parent)?.Splits.OpenChildState(descriptor.Shard) is not { } half) { return; }
-        ShardLoop loop = node.Assign(descriptor.Shard);
+        if (node.Find(split.Parent)?.Splits.OpenChildState(descriptor.Shard) is not { } childState) { return; }
+        ShardLoop loop = node.AssignLoop(descriptor.Shard);
         Replica? created = null;
-        Exception? refusal = null;
-        Work(
+        Exception? sourceFailure = null;
+        RunFileJob(
             descriptor.Shard,
             "create",
             () =>
             {
                 try
                 {
-                    half.Write(node.Files, node.Config, descriptor);
-                    created = new Replica(loop, descriptor, self, recovered: null, life: 0, random);
+                    childState.Write(node.Files, node.Config, descriptor);
+                    created = new Replica(loop, descriptor, self, recovered: null, incarnation: 0, random);
                     ReplicaStore.Create(node.Files, descriptor, self);
                 }
-                catch (Exception found) when (found is CorruptFileException or DiskException { Fault: DiskFault.NotFound })
+                catch (Exception error) when (error is CorruptFileException or DiskException { Fault: DiskFault.NotFound })
                 {
-                    refusal = found; // The parent's files are corrupt, or a snapshot has replaced them.
+                    sourceFailure = error; // The parent's files are corrupt, or a snapshot has replaced them.
                 }
             },
-            isDone =>
+            succeeded =>
             {
-                half.Dispose();
-                if (!isDone || refusal is not null)
+                childState.Dispose();
+                if (!succeeded || sourceFailure is not null)
                 {
                     created?.Discard();
-                    if (isDone) { _retryTick = node.Now + node.Config.Raft.ElectionTicks; }
-                    if (refusal is not CorruptFileException) { return; }
-                    Probes.HalfDamaged.Hit();
+                    if (succeeded) { _retryTick = node.Now + node.Config.Raft.ElectionTicks; }
+                    if (sourceFailure is not CorruptFileException) { return; }
+                    Probes.SplitSourceDamaged.Hit();
                     node.Find(split.Parent)?.Loop.Scrubber.ScrubNow(split.Parent); // It finds the damage.
                     return;
                 }
 
-                if (loop.UsedOf(descriptor.Shard) is { Requests: not null } used) { created!.ContinueAfter(used); }
+                if (loop.UsedNumbersOf(descriptor.Shard) is { Requests: not null } used)
+                {
+                    created!.ContinueAfter(used);
+                }
+
                 created!.Gate.MarkCheckedByParent();
                 node.AddReplica(created!);
                 node.Report(descriptor.Shard, "replica-created", $"replica={self} from={split.Parent.Value}");
@@ -326,56 +335,61 @@ internal sealed class ReplicaReconciler(NodeCore node)
         bool isDeleted = node.Keyspaces.IsDeleted(shard);
         node.RemoveReplica(replica);
         if (replica.ReceivingJobs > 0) { _receiving.Add(replica); }
-        _gone[shard] = (node.Map.Keeper, node.Map.AsOf);
-        if (!isDeleted) { replica.Loop.KeepNumbers(replica); }
+        _toDelete[shard] = (node.Map.MapShard, node.Map.AsOf);
+        if (!isDeleted) { replica.Loop.SaveUsedNumbers(replica); }
 
         // The new shard can no longer wait for this parent.
-        if (Find(shard)?.Splitting is { } split && split.Parent == shard) { Note(split.Child.Shard); }
+        if (KeyspaceOf(shard)?.ActiveSplit is { } split && split.Parent == shard)
+        {
+            ScheduleComparison(split.Child.Shard);
+        }
+
         node.Report(
             shard, isDeleted ? "keyspace-deleted" : "replica-left",
             $"replica={replica.Id} files=\"deleted once the placement map is on disk\"");
     }
 
     // Deletes the replicas that the flushed map has dropped, and requests a flush of the map for the others.
-    private void ForgetGone()
+    private void DeleteDiscarded()
     {
         _receiving.RemoveAll(static replica => replica.ReceivingJobs == 0);
-        foreach ((ShardId shard, (ShardId, LogIndex) goneAt) in _gone
-            .Where(gone => IsOnDisk(gone.Value) && !_receiving.Exists(replica => replica.Shard == gone.Key))
-            .Take(MaxJobs - _working.Count).ToArray())
+        foreach ((ShardId shard, (ShardId, LogIndex) droppedAt) in _toDelete
+            .Where(
+                pending => IsMapFlushed(pending.Value) && !_receiving.Exists(replica => replica.Shard == pending.Key))
+            .Take(MaxJobs - _inProgress.Count).ToArray())
         {
-            _gone.Remove(shard);
-            _working.Add(shard);
+            _toDelete.Remove(shard);
+            _inProgress.Add(shard);
 
             // The record goes through the shard's own WAL lane, so it follows all records of the replica that has left.
             ShardLoop loop = node.LoopOf(shard) ?? node.SystemLoop;
-            LogBatch batch = loop.LogOf(shard).Open;
-            Invariant.Holds(!node.Has(shard), $"the WAL would drop the records of {shard}, which is in use");
+            LogBatch batch = loop.LogOf(shard).OpenBatch;
+            Invariant.Holds(!node.HasReplica(shard), $"the WAL would drop the records of {shard}, which is in use");
             batch.Records.AddForget(shard);
-            batch.Then(() => loop.Note(() => Work(
-                shard, "delete", () => ReplicaStore.DeleteShard(node.Files, shard), isDone =>
+            batch.OnDurable(() => loop.RunOnSystemLoop(() => RunFileJob(
+                shard, "delete", () => ReplicaStore.DeleteShard(node.Files, shard), succeeded =>
                 {
-                    if (!isDone) { _gone[shard] = goneAt; }
-                    else if (node.Keyspaces.IsDeleted(shard)) { node.Unassign(shard); }
+                    if (!succeeded) { _toDelete[shard] = droppedAt; }
+                    else if (node.Keyspaces.IsDeleted(shard)) { node.UnassignLoop(shard); }
                 })));
         }
 
-        foreach ((_, (ShardId Keeper, LogIndex) goneAt) in _gone)
+        foreach ((_, (ShardId Keeper, LogIndex) droppedAt) in _toDelete)
         {
-            if (!IsOnDisk(goneAt)) { node.FindAny(goneAt.Keeper)?.RequestFlush(); }
+            if (!IsMapFlushed(droppedAt)) { node.FindAny(droppedAt.Keeper)?.RequestFlush(); }
         }
     }
 
-    private bool IsOnDisk((ShardId Keeper, LogIndex At) entry) => entry.At <= (node.FindAny(entry.Keeper)?.Engine.Flushed.Index ?? LogIndex.Zero);
+    private bool IsMapFlushed((ShardId Keeper, LogIndex At) entry) => entry.At <= (node.FindAny(entry.Keeper)?.Engine.Flushed.Index ?? LogIndex.Zero);
 
-    private void Work(ShardId shard, string what, Action run, Action<bool> done)
+    private void RunFileJob(ShardId shard, string operation, Action run, Action<bool> done)
     {
-        _working.Add(shard);
-        string name = $"{shard} {what}";
-        node.SystemLoop.Run(new FileJob(name, run, failure => node.Control(() =>
+        _inProgress.Add(shard);
+        string name = $"{shard} {operation}";
+        node.SystemLoop.Run(new FileJob(name, run, failure => node.RunInControlTurn(() =>
         {
-            _working.Remove(shard);
-            if (failure is not null && !FileJob.IsSurvivable(failure)) { throw failure; }
+            _inProgress.Remove(shard);
+            if (failure is not null && !FileJob.IsTransient(failure)) { throw failure; }
             if (failure is not null)
             {
                 Probes.KeyspaceJobFailed.Hit();
@@ -385,7 +399,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
 
             done(failure is null);
             Compare(shard); // The map may have changed meanwhile.
-            WorkNext();
+            StartPendingJobs();
         })));
     }
 }

@@ -13,40 +13,43 @@ namespace Quorate.Replication;
 internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
 {
     // For this number of election timeouts, the other sites can fetch what is still readable in a damaged one.
-    private const int GraceElections = 10;
+    private const int GraceElectionTimeouts = 10;
 
     private readonly SortedDictionary<ShardId, long> _replaceAt = [];
-    private readonly SortedSet<ShardId> _asking = [];
-    private KeyspaceList _list = KeyspaceList.Empty;
-    private Keyspace[] _available = [];
+    private readonly SortedSet<ShardId> _pendingChanges = [];
+    private KeyspaceList _lastKeyspaces = KeyspaceList.Empty;
+    private Keyspace[] _keyspacesWithSites = [];
     private long _replicaChanges;
 
     /// <summary>Checks the sites if that is due.</summary>
     public void Tick()
     {
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping) { return; }
-        bool hasChanged = _list != node.Keyspaces || _replicaChanges != node.ReplicaChanges;
+        bool hasChanged = _lastKeyspaces != node.Keyspaces || _replicaChanges != node.ReplicaChanges;
         _replicaChanges = node.ReplicaChanges;
-        if (_list != node.Keyspaces)
+        if (_lastKeyspaces != node.Keyspaces)
         {
-            _list = node.Keyspaces;
-            _available = [.. _list.All.Where(static keyspace => keyspace.HasSites)];
-            foreach (ShardId gone in _replaceAt.Keys.Where(_list.IsDeleted).ToArray()) { _replaceAt.Remove(gone); }
+            _lastKeyspaces = node.Keyspaces;
+            _keyspacesWithSites = [.. _lastKeyspaces.All.Where(static keyspace => keyspace.HasSites)];
+            foreach (ShardId deleted in _replaceAt.Keys.Where(_lastKeyspaces.IsDeleted).ToArray())
+            {
+                _replaceAt.Remove(deleted);
+            }
         }
 
         // The check pauses all other event loops, so with several loops and no changes it runs only once per election
         // timeout.
-        bool isDue = hasChanged || node.ControlTurns.IsAtRest
+        bool isDue = hasChanged || node.ControlTurns.AreDataLoopsPaused
             || node.Now % node.Config.Raft.ElectionTicks < node.Config.Raft.HeartbeatTicks;
-        if (_available.Length > 0 && isDue) { node.Control(CheckAll); }
+        if (_keyspacesWithSites.Length > 0 && isDue) { node.RunInControlTurn(CheckAll); }
     }
 
     private void CheckAll()
     {
-        node.Find(node.Map.Keeper)?.SaveCommits();
-        foreach (Keyspace keyspace in _available)
+        node.Find(node.Map.MapShard)?.EnableCommitPersistence();
+        foreach (Keyspace keyspace in _keyspacesWithSites)
         {
-            node.Find(keyspace.Shard)?.SaveCommits();
+            node.Find(keyspace.Shard)?.EnableCommitPersistence();
             foreach (KeyspaceSite site in keyspace.Sites)
             {
                 if (node.Find(site.Shard) is { } replica) { Check(keyspace, site, replica); }
@@ -59,37 +62,43 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
     private void Rebuild(Keyspace keyspace)
     {
         // The report costs time in proportion to the number of shards.
-        bool mayBeDue = keyspace.Sites.Any(site => !_asking.Contains(site.Shard) && node.Map.HoldersOf(site.Shard).All(
+        bool mayBeDue = keyspace.Sites.Any(site => !_pendingChanges.Contains(site.Shard)
+            && node.Map.NodesHosting(site.Shard).All(
             holder => !IsMember(holder) || node.Map.Placements?.TraitsOf(holder).Mode == MemberMode.Leaving));
-        if (!mayBeDue || node.Find(node.Map.Keeper) is not { Role: Role.Leader }) { return; }
-        if (node.Placements() is not { } report || SiteRebuilds.Next(report, keyspace) is not { } change) { return; }
-        if (_asking.Contains(change.Shard)) { return; }
+        if (!mayBeDue || node.Find(node.Map.MapShard) is not { Role: Role.Leader }) { return; }
+        if (node.GetPlacementReport() is not { } report || SiteRebuilds.Next(report, keyspace) is not { } change)
+        {
+            return;
+        }
+
+        if (_pendingChanges.Contains(change.Shard)) { return; }
         string members = string.Join(',', change.Members.Select(static member => $"{member.Value:x}"));
         node.Report(change.Shard, "site-rebuilds", $"keyspace={keyspace.Name} to={members}");
-        Ask(change);
+        ProposeChange(change);
     }
 
     private bool IsMember(NodeId holder) => node.Map.Members.Any(member => member.Node == holder);
 
     private void Check(Keyspace keyspace, KeyspaceSite site, Replica replica)
     {
-        if (site.IsFilling && replica is { Role: Role.Leader, Damage: null, Machine: ISiteMachine { IsFilled: true } })
+        if (site.IsCatchingUp
+            && replica is { Role: Role.Leader, Damage: null, Machine: ISiteMachine { IsCaughtUp: true } })
         {
-            Ask(new(site.Shard, IsFilled: true));
+            ProposeChange(new(site.Shard, IsCaughtUp: true));
         }
 
-        if (!IsBeyondRepair(replica) || !HearsFilledSite(keyspace, site))
+        if (!IsBeyondRepair(replica) || !HasLiveFilledSite(keyspace, site))
         {
             _replaceAt.Remove(site.Shard);
         }
-        else if (_replaceAt.TryAdd(site.Shard, node.Now + (GraceElections * node.Config.Raft.ElectionTicks)))
+        else if (_replaceAt.TryAdd(site.Shard, node.Now + (GraceElectionTimeouts * node.Config.Raft.ElectionTicks)))
         {
             node.ReportAlarming(
                 site.Shard, "site-damaged",
                 $"keyspace={keyspace.Name} next=\"the site is replaced by a new one, which the other sites fill; "
                 + "writes that it has not sent by then are lost\"");
         }
-        else if (node.Now >= _replaceAt[site.Shard]) { Ask(new(site.Shard, IsFilled: false)); }
+        else if (node.Now >= _replaceAt[site.Shard]) { ProposeChange(new(site.Shard, IsCaughtUp: false)); }
     }
 
     // A replica that could not be opened has lost its membership too, so the map must say that it was the only voter.
@@ -101,17 +110,20 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
         }
 
         return replica.Leader.IsNone && node.Map.Placements?.Find(replica.Shard) is { } placed
-            && (placed.Members.IsEmpty ? placed.Wanted : placed.Members)
-                .Where(static one => one.Part == ReplicaPart.Voter).Select(static one => one.Replica)
+            && (placed.Members.IsEmpty ? placed.Desired : placed.Members)
+                .Where(static member => member.Role == ReplicaRole.Voter).Select(static member => member.Replica)
                 .SequenceEqual([replica.Id]);
     }
 
-    private bool HearsFilledSite(Keyspace keyspace, KeyspaceSite damaged) => placement is not null
-        && keyspace.Sites.Any(other => other != damaged && !other.IsFilling
-            && node.Map.HoldersOf(other.Shard).Where(IsMember).Any(placement.HasHeardLately));
+    private bool HasLiveFilledSite(Keyspace keyspace, KeyspaceSite damaged) => placement is not null
+        && keyspace.Sites.Any(other => other != damaged && !other.IsCatchingUp
+            && node.Map.NodesHosting(other.Shard).Where(IsMember).Any(placement.HasRecentContact));
 
-    private void Ask(PlacementChange.Site change)
+    private void ProposeChange(PlacementChange.Site change)
     {
-        if (_asking.Add(change.Shard)) { node.ChangeMap(HostCommand.Site(change), _ => _asking.Remove(change.Shard)); }
+        if (_pendingChanges.Add(change.Shard))
+        {
+            node.ProposeMapChange(HostCommand.UpdateSite(change), _ => _pendingChanges.Remove(change.Shard));
+        }
     }
 }

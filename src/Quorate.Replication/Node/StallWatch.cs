@@ -9,14 +9,14 @@ namespace Quorate.Replication;
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="placement">Exchanges loads with the other members; null if the node does not.</param>
-internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
+internal sealed class DiskStallDetector(NodeCore node, PlacementRunner? placement)
 {
     private readonly LogLane[] _lanes =
         [.. node.Loops.SelectMany(static loop => new[] { loop.SystemLog, loop.DataLog })];
     // For each lane (ordered stream of WAL batches): the number of batches submitted by _waitStartTick.
     private readonly long[] _awaited = new long[2 * node.Loops.Length];
-    private long _since;
-    private long _nextHandOver;
+    private long _waitStartTick;
+    private long _nextTransferTick;
     private bool _isFull;
 
     /// <summary>
@@ -27,26 +27,26 @@ internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
     /// <summary>Checks the progress of the log, and transfers leaderships if the disk is stalled or full.</summary>
     public void Tick()
     {
-        bool isLate = node.Now - _since >= node.Config.StallTicks;
+        bool isLate = node.Now - _waitStartTick >= node.Config.StallTicks;
         if (AreAwaitedDurable())
         {
             for (int i = 0; i < _lanes.Length; i++) { _awaited[i] = _lanes[i].Submitted; }
-            _since = node.Now;
-            if (IsStalled && (AreAwaitedDurable() || !isLate)) { Change(isStalled: false); }
+            _waitStartTick = node.Now;
+            if (IsStalled && (AreAwaitedDurable() || !isLate)) { SetStalled(isStalled: false); }
         }
         else if (isLate && !IsStalled)
         {
-            Change(isStalled: true);
+            SetStalled(isStalled: true);
         }
 
-        if (_isFull != (node.DiskNearlyFull && node.Config.HandsOverWhileFull))
+        if (_isFull != (node.DiskNearlyFull && node.Config.TransfersLeadershipWhileFull))
         {
             _isFull = !_isFull;
             placement?.ReportLoadSoon();
-            _nextHandOver = node.Now + node.Config.Raft.ElectionTicks;
+            _nextTransferTick = node.Now + node.Config.Raft.ElectionTicks;
         }
 
-        if ((IsStalled || _isFull) && node.Now >= _nextHandOver) { node.Control(HandOver); }
+        if ((IsStalled || _isFull) && node.Now >= _nextTransferTick) { node.RunInControlTurn(TransferLeaderships); }
     }
 
     private bool AreAwaitedDurable()
@@ -59,7 +59,7 @@ internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
         return true;
     }
 
-    private void Change(bool isStalled)
+    private void SetStalled(bool isStalled)
     {
         IsStalled = isStalled;
         placement?.ReportLoadSoon();
@@ -70,36 +70,40 @@ internal sealed class StallWatch(NodeCore node, PlacementRunner? placement)
         }
 
         // If all members share the storage that stalls, their reports arrive within this time.
-        _nextHandOver = node.Now + node.Config.Raft.ElectionTicks;
-        long waited = (node.Now - _since) * node.Config.TickMilliseconds;
+        _nextTransferTick = node.Now + node.Config.Raft.ElectionTicks;
+        long waited = (node.Now - _waitStartTick) * node.Config.TickMilliseconds;
         node.ReportAlarming(
             default, "disk-stalled",
             $"waited-ms={waited} effect=\"an fsync of the log has not returned; other members take over leadership\"");
     }
 
-    private void HandOver()
+    private void TransferLeaderships()
     {
         // A transfer that fails holds up proposals for one election timeout.
-        _nextHandOver = node.Now + (3L * node.Config.Raft.ElectionTicks);
+        _nextTransferTick = node.Now + (3L * node.Config.Raft.ElectionTicks);
 
         // A member that is full too, or in maintenance, would hand the leadership back.
-        NodeId[] willing = placement?.WillingLeaders() ?? [];
+        NodeId[] eligibleNodes = placement?.EligibleLeaders() ?? [];
         foreach (ShardId shard in node.Shards)
         {
-            if (node.Find(shard) is not { HoldsLeadership: true } replica) { continue; }
+            if (node.Find(shard) is not { CanTransferLeadership: true } replica) { continue; }
             if (!IsStalled)
             {
-                replica.TransferToBest(voter => CanLead(replica, voter) && willing.Contains(replica.PlaceOf(voter)));
+                replica.TransferToBestVoter(
+                    voter => CanLead(replica, voter) && eligibleNodes.Contains(replica.NodeOf(voter)));
                 continue;
             }
 
-            ReplicaId[] able = [.. replica.Membership.Voters.Where(voter => CanLead(replica, voter))];
+            ReplicaId[] candidates = [.. replica.Membership.Voters.Where(voter => CanLead(replica, voter))];
 
             // This member cannot store a vote. Without a quorum of others the shard would lose its reads too.
-            if (2 * able.Length > replica.Membership.Voters.Length) { replica.TransferToBest(able.Contains); }
+            if (2 * candidates.Length > replica.Membership.Voters.Length)
+            {
+                replica.TransferToBestVoter(candidates.Contains);
+            }
         }
     }
 
     private bool CanLead(Replica leader, ReplicaId voter) =>
-        voter != leader.Id && leader.Peers.IsCaughtUp(voter) && placement?.RefusesWrites(leader.PlaceOf(voter)) != true;
+        voter != leader.Id && leader.Peers.IsCaughtUp(voter) && placement?.RefusesWrites(leader.NodeOf(voter)) != true;
 }

@@ -21,22 +21,22 @@ internal static class ClusterVotes
     /// the result does not change once it has been carried out.
     /// </summary>
     /// <param name="members">All members, with the full members marked as voters.</param>
-    /// <param name="votes">True for a current voter. Ties are broken in its favor.</param>
-    /// <param name="isFit">True for a member that is reachable and not leaving.</param>
+    /// <param name="isVoter">True for a current voter. Ties are broken in its favor.</param>
+    /// <param name="isEligible">True for a member that is reachable and not leaving.</param>
     /// <param name="zones">The zones over which the votes are spread.</param>
-    /// <param name="first">The members that must vote in any case: the current leader and the next one.</param>
-    public static ImmutableArray<Placement> Wanted(ImmutableArray<Placement> members, Func<ReplicaId, bool> votes, Func<Placement, bool> isFit, ZoneRules zones, ImmutableArray<Placement> first)
+    /// <param name="required">The members that must vote in any case: the current leader and the next one.</param>
+    public static ImmutableArray<Placement> DesiredRoles(ImmutableArray<Placement> members, Func<ReplicaId, bool> isVoter, Func<Placement, bool> isEligible, ZoneRules zones, ImmutableArray<Placement> required)
     {
-        List<Placement> left = [.. members.Where(static member => member.Part == ReplicaPart.Voter)];
-        if (left.Count <= MaxVoters) { return members; }
-        List<NodeId> chosen = [.. first.Where(left.Remove).Select(static member => member.Node)];
+        List<Placement> remaining = [.. members.Where(static member => member.Role == ReplicaRole.Voter)];
+        if (remaining.Count <= MaxVoters) { return members; }
+        List<NodeId> chosen = [.. required.Where(remaining.Remove).Select(static member => member.Node)];
         while (chosen.Count < MaxVoters)
         {
-            Placement next = left.OrderBy(member => !isFit(member)).ThenBy(member => zones.Excess([.. chosen, member.Node], MaxVoters)).ThenBy(member => !votes(member.Replica)).ThenBy(static member => member.Replica).First();
-            left.Remove(next);
+            Placement next = remaining.OrderBy(member => !isEligible(member)).ThenBy(member => zones.Excess([.. chosen, member.Node], MaxVoters)).ThenBy(member => !isVoter(member.Replica)).ThenBy(static member => member.Replica).First();
+            remaining.Remove(next);
             chosen.Add(next.Node);
         }
 
-        return [.. members.Select(member => left.Contains(member) ? member with { Part = ReplicaPart.Learner } : member)];
+        return [.. members.Select(member => remaining.Contains(member) ? member with { Role = ReplicaRole.Learner } : member)];
     }
 }

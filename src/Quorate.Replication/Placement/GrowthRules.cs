@@ -7,7 +7,7 @@ namespace Quorate.Replication;
 /// </summary>
 public static class GrowthRules
 {
-    private const string NoQuota =
+    private const string QuotaMessage =
         "the keyspace needs as much room below its quota as its largest shard takes; raise --quota-bytes";
 
     /// <summary>Returns why adding shards must not begin; null if it may.</summary>
@@ -15,42 +15,42 @@ public static class GrowthRules
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="rewritesRows">True if all its rows will be written again.</param>
     /// <param name="nameOf">Formats a member's name for the message. Default: its id.</param>
-    public static string? Objection(
+    public static string? ReasonNotToStart(
         PlacementReport report, Keyspace keyspace, bool rewritesRows, Func<NodeId, string>? nameOf = null)
     {
         ArgumentNullException.ThrowIfNull(report);
         ArgumentNullException.ThrowIfNull(keyspace);
-        long[] sizes = SizesOf(report.Held(), keyspace);
+        long[] sizes = SizesOf(report.LeadersAndSizes(), keyspace);
         return LacksQuota(keyspace, sizes)
-            ? NoQuota
+            ? QuotaMessage
             : DiskShortage(report, keyspace, rewritesRows ? sizes[0] : 0, nameOf ?? IdOf);
     }
 
     /// <summary>Returns what blocks the next step of adding shards; null if nothing does.</summary>
-    public static string? Obstacle(PlacementReport report, Keyspace keyspace, Func<NodeId, string>? nameOf = null)
+    public static string? BlockingReason(PlacementReport report, Keyspace keyspace, Func<NodeId, string>? nameOf = null)
     {
         ArgumentNullException.ThrowIfNull(report);
         ArgumentNullException.ThrowIfNull(keyspace);
         nameOf ??= IdOf;
         if (DiskShortage(report, keyspace, bytes: 0, nameOf) is { } shortage) { return shortage; }
-        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report.Current().Held();
-        long[] sizes = SizesOf(held, keyspace);
-        if (keyspace is { DataRole.IsWhole: true, ConvertedPercent: < 100 })
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> usage = report.WithoutStaleLoad().LeadersAndSizes();
+        long[] sizes = SizesOf(usage, keyspace);
+        if (keyspace is { DataRole.IsOnlyDataShard: true, ConvertedPercent: < 100 })
         {
-            return IsNearQuota(keyspace, sizes[0]) ? NoQuota : null;
+            return IsNearQuota(keyspace, sizes[0]) ? QuotaMessage : null;
         }
 
         // A split completes only when every voter has created its replica of the new shard.
-        if (HoldersOf(report, keyspace).FirstOrDefault(static member => !member.IsHeard) is { } silent)
+        if (VotersOf(report, keyspace).FirstOrDefault(static member => !member.IsReachable) is { } unreachable)
         {
-            return $"member {nameOf(silent.Node)} is unreachable; start or remove it";
+            return $"member {nameOf(unreachable.Node)} is unreachable; start or remove it";
         }
 
-        return keyspace.Splitting is not null ? null
-            : LacksQuota(keyspace, sizes) ? NoQuota
-            : keyspace.QuotaBytes > 0 && !keyspace.Shards.All(held.ContainsKey) ? "a new shard has yet to be measured"
-            : !IsSettled(report.Table, keyspace) ? "replicas are moving"
-            : held.Keys.Any(shard => shard.Value >= report.Keyspaces.Next.Value)
+        return keyspace.ActiveSplit is not null ? null
+            : LacksQuota(keyspace, sizes) ? QuotaMessage
+            : keyspace.QuotaBytes > 0 && !keyspace.Shards.All(usage.ContainsKey) ? "a new shard has yet to be measured"
+            : !HasNoMoves(report.Table, keyspace) ? "replicas are moving"
+            : usage.Keys.Any(shard => shard.Value >= report.Keyspaces.Next.Value)
                 ? "a member has a shard that a recovery has lost from the map; see 'quorate shard split'"
             : null;
     }
@@ -60,8 +60,8 @@ public static class GrowthRules
         keyspace.QuotaBytes > 0 && bytes >= keyspace.QuotaBytes - (keyspace.QuotaBytes / 16);
 
     /// <summary>True if no replica of the keyspace is being added or removed.</summary>
-    internal static bool IsSettled(PlacementTable table, Keyspace keyspace) =>
-        keyspace.Shards.All(shard => table.Find(shard) is { } placed && placed.Wanted.SequenceEqual(placed.Members));
+    internal static bool HasNoMoves(PlacementTable table, Keyspace keyspace) =>
+        keyspace.Shards.All(shard => table.Find(shard) is { } placed && placed.Desired.SequenceEqual(placed.Members));
 
     // After a split, both shards count the full size of the shared files until compaction has rewritten them.
     private static bool LacksQuota(Keyspace keyspace, long[] sizes) => IsNearQuota(keyspace, sizes.Sum() + sizes.Max());
@@ -70,16 +70,18 @@ public static class GrowthRules
 
     private static string? DiskShortage(
         PlacementReport report, Keyspace keyspace, long bytes, Func<NodeId, string> nameOf) =>
-        HoldersOf(report, keyspace).FirstOrDefault(member => member is { IsHeard: true, Load: { TotalBytes: > 0 } load }
+        VotersOf(report, keyspace)
+            .FirstOrDefault(member => member is { IsReachable: true, Load: { TotalBytes: > 0 } load }
             && new MemberDisk(load.TotalBytes, load.FreeBytes - bytes, member.RefusesWrites).Level == SpaceLevel.Scarce)
             is { } full
             ? $"member {nameOf(full.Node)} has too little free disk space"
                 + (bytes > 0 ? " for a second copy of the keyspace" : "") + "; free some, or move its replica"
             : null;
 
-    private static long[] SizesOf(Dictionary<ShardId, (NodeId Leader, long Bytes)> held, Keyspace keyspace) =>
-        [.. keyspace.Shards.Select(shard => held.GetValueOrDefault(shard).Bytes)];
+    private static long[] SizesOf(Dictionary<ShardId, (NodeId Leader, long Bytes)> usage, Keyspace keyspace) =>
+        [.. keyspace.Shards.Select(shard => usage.GetValueOrDefault(shard).Bytes)];
 
-    private static IEnumerable<NodeFacts> HoldersOf(PlacementReport report, Keyspace keyspace) => report.Nodes.Where(
-        member => keyspace.Shards.Any(shard => report.Table.Find(shard)?.On(member.Node)?.Part == ReplicaPart.Voter));
+    private static IEnumerable<NodeFacts> VotersOf(PlacementReport report, Keyspace keyspace) => report.Nodes.Where(
+        member =>
+            keyspace.Shards.Any(shard => report.Table.Find(shard)?.DesiredOn(member.Node)?.Role == ReplicaRole.Voter));
 }

@@ -7,9 +7,9 @@ namespace Quorate.Replication;
 /// <param name="Shard">The shard.</param>
 /// <param name="Bytes">The replica's size on disk.</param>
 /// <param name="IsLeader">True if the replica is the leader.</param>
-public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader)
+public readonly record struct ReplicaLoad(ShardId Shard, long Bytes, bool IsLeader)
 {
-    private const int MaxUnheard = 7;
+    private const int MaxUnreachable = 7;
     private const int RateUnit = 4096;
 
     /// <summary>The smoothed write rate in bytes per second; see <see cref="WriteRates"/>.</summary>
@@ -31,21 +31,21 @@ public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader
     public bool IsUnready { get; init; }
 
     /// <summary>The number of the shard's members that this node cannot reach, capped at 7.</summary>
-    public int Unheard { get; init => field = Math.Min(value, MaxUnheard); }
+    public int UnreachablePeers { get; init => field = Math.Min(value, MaxUnreachable); }
 
     /// <summary>Its write rate in bytes per second, over about the last half minute.</summary>
     public long RecentRate { get; init; }
 
     // From the lowest bit: leader, pinned, unready, unreachable peers (3 bits), recent rate in 4 KiB/s. Earlier
     // releases know only the values 0 and 1.
-    internal ulong State => (IsLeader ? 1UL : 0) | (IsPinned ? 2UL : 0) | (IsUnready ? 4UL : 0)
-        | ((ulong)(uint)Unheard << 3) | ((ulong)(RecentRate / RateUnit) << 6);
+    internal ulong PackedState => (IsLeader ? 1UL : 0) | (IsPinned ? 2UL : 0) | (IsUnready ? 4UL : 0)
+        | ((ulong)(uint)UnreachablePeers << 3) | ((ulong)(RecentRate / RateUnit) << 6);
 
-    internal static HeldShard Of(ShardId shard, long bytes, ulong state) => new(shard, bytes, (state & 1) != 0)
+    internal static ReplicaLoad Of(ShardId shard, long bytes, ulong state) => new(shard, bytes, (state & 1) != 0)
     {
         IsPinned = (state & 2) != 0,
         IsUnready = (state & 4) != 0,
-        Unheard = (int)((state >> 3) & MaxUnheard),
+        UnreachablePeers = (int)((state >> 3) & MaxUnreachable),
         RecentRate = Math.Min((long)(state >> 6), WriteRates.MaxRate / RateUnit) * RateUnit,
     };
 }
@@ -56,7 +56,7 @@ public readonly record struct HeldShard(ShardId Shard, long Bytes, bool IsLeader
 /// <param name="Bytes">The bytes that the receiver has acknowledged.</param>
 /// <param name="Total">The size of the snapshot.</param>
 /// <param name="Milliseconds">The time since the transfer began.</param>
-public readonly record struct SentCopy(ShardId Shard, NodeId To, long Bytes, long Total, long Milliseconds);
+public readonly record struct SnapshotSendStatus(ShardId Shard, NodeId To, long Bytes, long Total, long Milliseconds);
 
 /// <summary>
 /// The load report that a node sends to all others every few seconds, for the planner. It is not stored, because a
@@ -74,17 +74,17 @@ public readonly record struct SentCopy(ShardId Shard, NodeId To, long Bytes, lon
 /// <param name="FreeBytes">The free space on that disk.</param>
 /// <param name="Pressure">The highest <see cref="ShardStatus.WritePressure"/> of its replicas.</param>
 /// <param name="Shards">The node's replicas, except that of the cluster group.</param>
-public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, ImmutableArray<HeldShard> Shards)
+public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, ImmutableArray<ReplicaLoad> Shards)
 {
     /// <summary>True if its disk is nearly full or has stalled.</summary>
-    public bool RefusesWrites => Pressure >= PlacementPlan.Refuses;
+    public bool RefusesWrites => Pressure >= PlacementPlan.RefusalPressure;
 
     private const int MinShardBytes = 3; // The minimum encoded size of one shard.
-    private const int MinCopyBytes = 12;
+    private const int MinSnapshotBytes = 12;
     private const ulong MaxVolumeSize = 1UL << 48; // The sum of all volumes cannot overflow.
 
     /// <summary>The snapshots that the node is sending to new replicas.</summary>
-    public ImmutableArray<SentCopy> Sent { get; init; } = [];
+    public ImmutableArray<SnapshotSendStatus> OutgoingSnapshots { get; init; } = [];
 
     /// <summary>The splits that it proposes for shards that it leads.</summary>
     public ImmutableArray<SplitProposal> Splits { get; init; } = [];
@@ -95,19 +95,24 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         writer.VarUInt((ulong)FreeBytes);
         writer.VarUInt((ulong)Pressure);
         writer.VarUInt((ulong)Shards.Length);
-        foreach (HeldShard held in Shards)
+        foreach (ReplicaLoad replica in Shards)
         {
-            writer.VarUInt(held.Shard.Value);
-            writer.VarUInt((ulong)held.Bytes);
-            writer.VarUInt(held.State);
+            writer.VarUInt(replica.Shard.Value);
+            writer.VarUInt((ulong)replica.Bytes);
+            writer.VarUInt(replica.PackedState);
         }
 
-        bool hasDead = Shards.Any(static held => held.DeadBytes > 0);
-        bool hasMore = hasDead || !Splits.IsEmpty || Shards.Any(static held => held.Volume is not null);
-        if (!hasMore && Sent.IsEmpty && Shards.All(static held => held.WriteRate == 0)) { return; }
-        foreach (HeldShard held in Shards) { writer.VarUInt((ulong)held.WriteRate); }
-        writer.VarUInt((ulong)Sent.Length);
-        foreach ((ShardId shard, NodeId to, long bytes, long total, long milliseconds) in Sent)
+        bool hasDeadBytes = Shards.Any(static replica => replica.DeadBytes > 0);
+        bool hasLaterParts =
+            hasDeadBytes || !Splits.IsEmpty || Shards.Any(static replica => replica.Volume is not null);
+        if (!hasLaterParts && OutgoingSnapshots.IsEmpty && Shards.All(static replica => replica.WriteRate == 0))
+        {
+            return;
+        }
+
+        foreach (ReplicaLoad replica in Shards) { writer.VarUInt((ulong)replica.WriteRate); }
+        writer.VarUInt((ulong)OutgoingSnapshots.Length);
+        foreach ((ShardId shard, NodeId to, long bytes, long total, long milliseconds) in OutgoingSnapshots)
         {
             writer.VarUInt(shard.Value);
             writer.U64(to.Value);
@@ -116,20 +121,20 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             writer.VarUInt((ulong)milliseconds);
         }
 
-        if (!hasMore) { return; }
-        foreach (HeldShard held in Shards)
+        if (!hasLaterParts) { return; }
+        foreach (ReplicaLoad replica in Shards)
         {
-            writer.Bool(held.Volume is not null);
-            if (held.Volume is null) { continue; }
-            writer.VarUInt((ulong)held.Volume.ContentBytes);
-            writer.VarUInt((ulong)held.Volume.Chunks);
+            writer.Bool(replica.Volume is not null);
+            if (replica.Volume is null) { continue; }
+            writer.VarUInt((ulong)replica.Volume.ContentBytes);
+            writer.VarUInt((ulong)replica.Volume.Chunks);
         }
 
-        if (Splits.IsEmpty && !hasDead) { return; }
+        if (Splits.IsEmpty && !hasDeadBytes) { return; }
         writer.VarUInt((ulong)Splits.Length);
         foreach (SplitProposal split in Splits) { split.Write(writer); }
-        if (!hasDead) { return; }
-        foreach (HeldShard held in Shards) { writer.VarUInt((ulong)held.DeadBytes); }
+        if (!hasDeadBytes) { return; }
+        foreach (ReplicaLoad replica in Shards) { writer.VarUInt((ulong)replica.DeadBytes); }
     }
 
     // Returns null if the bytes are malformed.
@@ -137,17 +142,17 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
     {
         var reader = new ByteReader(bytes);
         (ulong total, ulong free, int pressure) = (reader.VarUInt(), reader.VarUInt(), reader.Count(int.MaxValue));
-        var shards = new HeldShard[reader.Count(reader.Remaining / MinShardBytes)];
+        var shards = new ReplicaLoad[reader.Count(reader.Remaining / MinShardBytes)];
         for (int i = 0; i < shards.Length; i++)
         {
-            shards[i] = HeldShard.Of(new(reader.VarUInt()), (long)reader.VarUInt(), reader.VarUInt());
+            shards[i] = ReplicaLoad.Of(new(reader.VarUInt()), (long)reader.VarUInt(), reader.VarUInt());
         }
 
-        SentCopy[] sent = [];
+        SnapshotSendStatus[] sent = [];
         if (reader.Remaining > 0)
         {
             for (int i = 0; i < shards.Length; i++) { shards[i] = shards[i] with { WriteRate = (long)reader.VarUInt() }; }
-            sent = new SentCopy[reader.Count(reader.Remaining / MinCopyBytes)];
+            sent = new SnapshotSendStatus[reader.Count(reader.Remaining / MinSnapshotBytes)];
             for (int i = 0; i < sent.Length; i++) { sent[i] = new(new(reader.VarUInt()), new(reader.U64()), (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt()); }
         }
 
@@ -157,18 +162,19 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         {
             var read = new SplitProposal[reader.Count(reader.Remaining / SplitProposal.MinEncodedBytes)];
             for (int i = 0; i < read.Length; i++) { read[i] = SplitProposal.Read(ref reader); }
-            if (reader.Remaining > 0 ? !TryReadDead(ref reader, shards) : read.Length == 0) { return null; }
+            if (reader.Remaining > 0 ? !TryReadDeadBytes(ref reader, shards) : read.Length == 0) { return null; }
             splits = [.. read];
         }
 
-        bool isSound = reader.AtEnd && total <= long.MaxValue && free <= total && shards.All(static shard => shard.Bytes >= 0 && shard.WriteRate is >= 0 and <= WriteRates.MaxRate) &&
-            sent.All(static copy => copy.Bytes >= 0 && copy.Total >= copy.Bytes && copy.Milliseconds >= 0);
-        return isSound
-            ? new((long)total, (long)free, pressure, [.. shards]) { Sent = [.. sent], Splits = splits }
+        bool isValid = reader.AtEnd && total <= long.MaxValue && free <= total && shards.All(static shard => shard.Bytes >= 0 && shard.WriteRate is >= 0 and <= WriteRates.MaxRate) &&
+            sent.All(static transfer =>
+                transfer.Bytes >= 0 && transfer.Total >= transfer.Bytes && transfer.Milliseconds >= 0);
+        return isValid
+            ? new((long)total, (long)free, pressure, [.. shards]) { OutgoingSnapshots = [.. sent], Splits = splits }
             : null;
     }
 
-    private static bool TryReadDead(ref ByteReader reader, HeldShard[] shards)
+    private static bool TryReadDeadBytes(ref ByteReader reader, ReplicaLoad[] shards)
     {
         for (int i = 0; i < shards.Length; i++)
         {
@@ -177,10 +183,10 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             shards[i] = shards[i] with { DeadBytes = (long)dead };
         }
 
-        return shards.Any(static held => held.DeadBytes > 0);
+        return shards.Any(static replica => replica.DeadBytes > 0);
     }
 
-    private static bool TryReadVolumes(ref ByteReader reader, HeldShard[] shards)
+    private static bool TryReadVolumes(ref ByteReader reader, ReplicaLoad[] shards)
     {
         for (int i = 0; i < shards.Length; i++)
         {
@@ -190,7 +196,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
             shards[i] = shards[i] with { Volume = new((long)bytes, (long)chunks) };
         }
 
-        return reader.Remaining > 0 || shards.Any(static held => held.Volume is not null);
+        return reader.Remaining > 0 || shards.Any(static replica => replica.Volume is not null);
     }
 }
 
@@ -208,7 +214,7 @@ public sealed record NodeFacts(MemberTraits Traits)
     public bool IsVoter { get; init; }
 
     /// <summary>The milliseconds since the last contact with the member; 0 while it is reachable.</summary>
-    public long Silence { get; init; }
+    public long UnreachableMilliseconds { get; init; }
 
     /// <summary>
     /// True if the member has been unreachable for so long that its replicas should be rebuilt elsewhere.
@@ -221,31 +227,31 @@ public sealed record NodeFacts(MemberTraits Traits)
     /// <summary>
     /// If this is a standby member (a non-voter for disaster recovery), its last report of its replicas.
     /// </summary>
-    internal IReadOnlyDictionary<ShardId, StandbyCopy> Copies { get; init; } =
-        ImmutableSortedDictionary<ShardId, StandbyCopy>.Empty;
+    internal IReadOnlyDictionary<ShardId, StandbyReplicaStatus> StandbyReplicas { get; init; } =
+        ImmutableSortedDictionary<ShardId, StandbyReplicaStatus>.Empty;
 
     /// <summary>True if the member is reachable.</summary>
-    public bool IsHeard => Silence == 0;
+    public bool IsReachable => UnreachableMilliseconds == 0;
 
     /// <summary>True if its last load report says that it refuses writes.</summary>
-    public bool RefusesWrites => Load is { Pressure: >= PlacementPlan.Refuses };
+    public bool RefusesWrites => Load is { Pressure: >= PlacementPlan.RefusalPressure };
 
     /// <summary>True if it has the label. Every member has the empty label.</summary>
-    public bool Has(string label) => Traits.Labels.Satisfies(label);
+    public bool HasLabel(string label) => Traits.Labels.Satisfies(label);
 }
 
 /// <summary>The limits and thresholds of the planner.</summary>
 public sealed record PlacementLimits
 {
     /// <summary>
-    /// The maximum concurrent moves to or from one node, within <see cref="BytesAtOnce"/>. Default: 8.
+    /// The maximum concurrent moves to or from one node, within <see cref="MaxBytesInFlight"/>. Default: 8.
     /// </summary>
-    public int CopiesAtOnce { get; init; } = 8;
+    public int MaxConcurrentMoves { get; init; } = 8;
 
     /// <summary>
     /// The maximum bytes of concurrent moves to or from one node. A larger replica moves alone. Default: 64 MiB.
     /// </summary>
-    public long BytesAtOnce { get; init; } = 64L * 1024 * 1024;
+    public long MaxBytesInFlight { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
     /// The maximum steps in one plan. The next plan follows a second later, with newer facts. Default: 16.
@@ -262,7 +268,7 @@ public sealed record PlacementLimits
     public int VolumeRepairPercent { get; init; } = 95;
 
     /// <summary>How far a node may deviate from its share before replicas move, in percent. Default: 5.</summary>
-    public int GapPercent { get; init; } = 5;
+    public int TolerancePercent { get; init; } = 5;
 
     /// <summary>
     /// The highest <see cref="ShardStatus.WritePressure"/> at which a node still receives replicas or leaderships.
@@ -273,7 +279,7 @@ public sealed record PlacementLimits
     /// <summary>
     /// The fixed cost that is added to each replica's size, because small ones cost too. Default: 16 MiB.
     /// </summary>
-    public long BytesOfCopy { get; init; } = 16L * 1024 * 1024;
+    public long ReplicaOverheadBytes { get; init; } = 16L * 1024 * 1024;
 
     /// <summary>
     /// The seconds of writes that are added to each replica's size, so that a small and busy replica weighs as much as

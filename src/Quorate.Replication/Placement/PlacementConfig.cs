@@ -12,7 +12,7 @@ public sealed record PlacementConfig
     /// <summary>
     /// True if the node, while it is a learner, registers as a standby member for disaster recovery. Default: false.
     /// </summary>
-    public bool StandsBy { get; init; }
+    public bool IsStandby { get; init; }
 
     /// <summary>
     /// True if a standby region distributes shards among its members, instead of keeping every shard on each. It is
@@ -38,7 +38,7 @@ public sealed record PlacementConfig
     /// The milliseconds for which a member may be unreachable before its vote in the cluster group moves. Default: 30
     /// seconds, because moving a vote copies no data.
     /// </summary>
-    public long VoteAfter { get; init; } = 30_000;
+    public long MoveVoteAfter { get; init; } = 30_000;
 
     /// <summary>
     /// The rate at which this node sends replicas to other members. Default: 32 MiB per second, a fraction of the
@@ -49,13 +49,13 @@ public sealed record PlacementConfig
     /// <summary>
     /// Returns the disk's size and free space, as last measured. It must be fast. Default: null, unknown.
     /// </summary>
-    public Func<(long Total, long Free)>? Space { get; init; }
+    public Func<(long Total, long Free)>? DiskSpace { get; init; }
 
     /// <summary>Ticks from one plan to the next. Default: 100, a second.</summary>
     public int PlanTicks { get; init; } = 100;
 
     /// <summary>The ticks between two load reports. Default: 500, five seconds.</summary>
-    public int LoadTicks { get; init; } = 500;
+    public int LoadReportTicks { get; init; } = 500;
 
     /// <summary>
     /// The cooldown after a planned leadership transfer, in ticks. It also paces the retries and timeouts of splits.
@@ -65,7 +65,7 @@ public sealed record PlacementConfig
     /// With <see cref="PlacementLimits.BalancesLeaders"/>, the cooldown of transfers is a third of this, because each
     /// round waits for new load reports.
     /// </remarks>
-    public int RestTicks { get; init; } = 6_000;
+    public int CooldownTicks { get; init; } = 6_000;
 
     /// <summary>The planner's limits.</summary>
     public PlacementLimits Limits { get; init; } = new();

@@ -11,23 +11,23 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class PlacementReconciler(NodeCore node)
 {
-    private const int MaxAtOnce = 32; // After an upgrade all groups have something to report.
+    private const int MaxGroupsPerRound = 32; // After an upgrade all groups have something to report.
 
     // Groups whose members may differ from the desired or reported ones.
-    private readonly SortedSet<ShardId> _noted = [];
+    private readonly SortedSet<ShardId> _dirty = [];
 
     // Groups with a membership report in progress, and the confirmed reports that have yet to be proposed.
     private readonly SortedSet<ShardId> _reporting = [];
     private readonly List<PlacementChange.Report> _reports = [];
 
     // The local leaders that wait for the read of the map, and their terms when that read began.
-    private List<(Replica Replica, Term Term)> _asked = [];
-    private ShardMap? _seen; // The map at the last comparison.
-    private bool _isAsking;
-    private bool _mayAct;
+    private List<(Replica Replica, Term Term)> _pendingGroups = [];
+    private ShardMap? _lastMap; // The map at the last comparison.
+    private bool _isReadingMap;
+    private bool _isMapConfirmed;
 
     // When the map shard last had a reachable leader, or the timeout below last expired.
-    private long _heardTick;
+    private long _lastContactTick;
 
     // If the map shard has no leader for this many ticks, this node may be partitioned, and transfers its
     // leaderships. The timeout grows each time, because that shard itself may be down, and then a transfer does not
@@ -35,7 +35,7 @@ internal sealed class PlacementReconciler(NodeCore node)
     private long _timeoutTicks;
 
     /// <summary>True if a read of the map has completed, or a report is ready to be proposed.</summary>
-    public bool HasNews => _mayAct || _reports.Count > 0;
+    public bool HasPendingWork => _isMapConfirmed || _reports.Count > 0;
 
     /// <summary>
     /// Once per heartbeat interval, compares the groups with the map, or transfers their leadership if this node's map
@@ -43,21 +43,24 @@ internal sealed class PlacementReconciler(NodeCore node)
     /// </summary>
     public void Tick()
     {
-        if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping || node.FindAny(node.Map.Keeper) is not { } keeper) { return; }
-        if (keeper.Peers.HearsLeader || _heardTick == 0)
+        if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping || node.FindAny(node.Map.MapShard) is not { } mapReplica) { return; }
+        if (mapReplica.Peers.HasLeaderContact || _lastContactTick == 0)
         {
-            (_heardTick, _timeoutTicks) = (node.Now, 5L * node.Config.Raft.ElectionTicks);
+            (_lastContactTick, _timeoutTicks) = (node.Now, 5L * node.Config.Raft.ElectionTicks);
         }
 
-        bool isCutOff = node.Now - _heardTick > _timeoutTicks;
-        if (isCutOff) { (_heardTick, _timeoutTicks) = (node.Now, 4 * _timeoutTicks); }
-        if (keeper.IsTombstoned) { node.Control(LeaveAll); }
-        else if (isCutOff) { node.Control(HandAllOver); }
-        else if (!_isAsking && (_noted.Count > 0 || !ReferenceEquals(node.Map, _seen))) { node.Control(Compare); }
+        bool isPartitioned = node.Now - _lastContactTick > _timeoutTicks;
+        if (isPartitioned) { (_lastContactTick, _timeoutTicks) = (node.Now, 4 * _timeoutTicks); }
+        if (mapReplica.IsTombstoned) { node.RunInControlTurn(LeaveAllGroups); }
+        else if (isPartitioned) { node.RunInControlTurn(TransferAllLeaderships); }
+        else if (!_isReadingMap && (_dirty.Count > 0 || !ReferenceEquals(node.Map, _lastMap)))
+        {
+            node.RunInControlTurn(Compare);
+        }
     }
 
     /// <summary>Records that a group's members may have changed, or that this node has become its leader.</summary>
-    public void Note(ShardId shard) => _noted.Add(shard);
+    public void MarkDirty(ShardId shard) => _dirty.Add(shard);
 
     /// <summary>
     /// Proposes the confirmed reports, and the next changes if a linearizable read has confirmed the map. It needs a
@@ -65,154 +68,164 @@ internal sealed class PlacementReconciler(NodeCore node)
     /// </summary>
     public void Reconcile()
     {
-        Replica? keeper = node.Find(node.Map.Keeper); // Null if this member was removed meanwhile.
+        Replica? mapReplica = node.Find(node.Map.MapShard); // Null if this member was removed meanwhile.
         foreach (PlacementChange.Report report in _reports)
         {
-            if (keeper is null) { EndReport(report.Shard); }
-            else { keeper.Propose(new HostRequest(_ => EndReport(report.Shard)) { Shard = keeper.Shard, Command = HostCommand.ReportMembers(report) }); }
+            if (mapReplica is null) { EndReport(report.Shard); }
+            else { mapReplica.Propose(new HostRequest(_ => EndReport(report.Shard)) { Shard = mapReplica.Shard, Command = HostCommand.ReportMembers(report) }); }
         }
 
         _reports.Clear();
-        bool isHeard = _mayAct && keeper is not null;
-        _mayAct = false;
-        if (!isHeard) { return; }
-        foreach ((Replica replica, Term term) in _asked)
+        bool isMapCurrent = _isMapConfirmed && mapReplica is not null;
+        _isMapConfirmed = false;
+        if (!isMapCurrent) { return; }
+        foreach ((Replica replica, Term term) in _pendingGroups)
         {
             // A replica that was elected since needs a new read, because the confirmed map may be older than its term.
             if (node.Find(replica.Shard) != replica || replica.Role != Role.Leader || replica.Term != term) { continue; }
-            if (NextOf(replica) is { } change) { Follow(replica, change); }
-            else if (MayReport(replica)) { Confirm(replica); }
+            if (NextChange(replica) is { } change) { ApplyChange(replica, change); }
+            else if (MayReport(replica)) { BeginReport(replica); }
         }
     }
 
-    private void LeaveAll()
+    private void LeaveAllGroups()
     {
-        foreach (Replica replica in Led()) { Leave(replica); }
+        foreach (Replica replica in LedGroups()) { LeaveGroup(replica); }
     }
 
     // This node is partitioned and may have been removed, which another leader may know. A site (an independent full
     // copy of a keyspace) keeps its leader, because it must serve during a network partition.
-    private void HandAllOver()
+    private void TransferAllLeaderships()
     {
-        foreach (Replica replica in Led().Concat(LedButUnlisted()))
+        foreach (Replica replica in LedGroups().Concat(UnlistedLedGroups()))
         {
-            if (!node.Keyspaces.RoleOf(replica.Shard).IsRedundant) { HandToNext(replica, replica.Membership.Voters); }
+            if (!node.Keyspaces.RoleOf(replica.Shard).IsRedundant)
+            {
+                TransferToNext(replica, replica.Membership.Voters);
+            }
         }
     }
 
     // The voters are chosen round-robin, because two removed members would otherwise choose each other forever.
-    private void HandToNext(Replica replica, ImmutableArray<ReplicaId> voters)
+    private void TransferToNext(Replica replica, ImmutableArray<ReplicaId> voters)
     {
-        ReplicaId next = voters.Where(id => id != replica.Id && replica.Peers.Hears(id))
-            .OrderBy(id => (HasLeft(replica.PlaceOf(id)), id < replica.Id, id.Value)).FirstOrDefault();
-        replica.TransferToBest(id => next.IsNone ? voters.Contains(id) : id == next);
+        ReplicaId next = voters.Where(id => id != replica.Id && replica.Peers.IsReachable(id))
+            .OrderBy(id => (HasLeft(replica.NodeOf(id)), id < replica.Id, id.Value)).FirstOrDefault();
+        replica.TransferToBestVoter(id => next.IsNone ? voters.Contains(id) : id == next);
     }
 
-    private bool HasLeft(NodeId place) => node.Map.Members.All(member => member.Node != place);
+    private bool HasLeft(NodeId host) => node.Map.Members.All(member => member.Node != host);
 
     private void Compare()
     {
-        if (_isAsking || _mayAct || node.Find(node.Map.Keeper) is not { } keeper) { return; }
-        _asked = [.. Differing().Where(NeedsChangeOrReport).Take(MaxAtOnce).Select(static one => (one, one.Term))];
-        if (_asked.Count > 0) { Ask(keeper); }
+        if (_isReadingMap || _isMapConfirmed || node.Find(node.Map.MapShard) is not { } mapReplica) { return; }
+        _pendingGroups = [.. FindDivergedGroups().Where(NeedsChangeOrReport).Take(MaxGroupsPerRound).Select(
+            static leader => (leader, leader.Term))];
+        if (_pendingGroups.Count > 0) { ConfirmMap(mapReplica); }
     }
 
     // Finds the groups that this node leads and whose members differ from the desired or reported ones. There are
     // usually none among thousands.
-    private List<Replica> Differing()
+    private List<Replica> FindDivergedGroups()
     {
         ShardMap map = node.Map;
-        if (!ReferenceEquals(map, _seen))
+        if (!ReferenceEquals(map, _lastMap))
         {
-            _noted.UnionWith((_seen is null ? null : map.ChangedSince(_seen)) ?? Led().Select(static replica => replica.Shard));
-            _seen = map;
+            _dirty.UnionWith((_lastMap is null ? null : map.ChangedSince(_lastMap)) ?? LedGroups().Select(static replica => replica.Shard));
+            _lastMap = map;
         }
 
-        var differing = new List<Replica>();
-        _noted.RemoveWhere(shard =>
+        var diverged = new List<Replica>();
+        _dirty.RemoveWhere(shard =>
         {
             if (node.Find(shard) is not { Role: Role.Leader } replica) { return true; }
 
             // After a restart, a replica may be open before the map lists its shard again.
-            if (map.WantedOf(shard) is not { IsDefault: false } wanted) { return shard == map.Keeper; }
-            if (GroupChange.IsDone(replica.Members.Placements, wanted) && IsReported(replica)) { return true; }
-            differing.Add(replica);
+            if (map.DesiredReplicasOf(shard) is not { IsDefault: false } desired) { return shard == map.MapShard; }
+            if (GroupChange.MatchesDesired(replica.Members.Placements, desired) && IsReported(replica)) { return true; }
+            diverged.Add(replica);
             return false;
         });
-        return differing;
+        return diverged;
     }
 
-    private bool NeedsChangeOrReport(Replica replica) => NextOf(replica) is not null || MayReport(replica);
+    private bool NeedsChangeOrReport(Replica replica) => NextChange(replica) is not null || MayReport(replica);
 
-    private IEnumerable<Replica> Led() =>
-        node.Keyspaces.Shards.Prepend(ShardId.Cluster).Prepend(ShardId.First).Where(shard => shard != node.Map.Keeper)
+    private IEnumerable<Replica> LedGroups() =>
+        node.Keyspaces.Shards.Prepend(ShardId.Cluster).Prepend(ShardId.First).Where(shard => shard != node.Map.MapShard)
             .Select(node.Find).OfType<Replica>().Where(replica => replica.Role == Role.Leader);
 
     // After a restart the map can lack a keyspace whose replicas are here, until a leader confirms the map shard's
     // log.
-    private IEnumerable<Replica> LedButUnlisted() => node.Shards
+    private IEnumerable<Replica> UnlistedLedGroups() => node.Shards
         .Where(shard => shard != ShardId.First && shard != ShardId.Cluster && node.Keyspaces.Find(shard) is null)
-        .Where(shard => node.Config.Bootstrap.All(born => born.Shard != shard))
+        .Where(shard => node.Config.Bootstrap.All(initial => initial.Shard != shard))
         .Select(node.Find).OfType<Replica>().Where(static replica => replica.Role == Role.Leader);
 
     // Two alternating leaders, one with a stale map, would add and remove the same replica forever. A linearizable read
     // of the map shard's group proves that this node's map is at least as new as the start of that read.
-    private void Ask(Replica keeper)
+    private void ConfirmMap(Replica mapReplica)
     {
-        _isAsking = true;
-        keeper.Read(new Barrier(isDone => (_isAsking, _mayAct) = (false, _mayAct || isDone)) { Shard = keeper.Shard });
+        _isReadingMap = true;
+        mapReplica.Read(new CallbackRead(isDone =>
+            (_isReadingMap, _isMapConfirmed) = (false, _isMapConfirmed || isDone)) { Shard = mapReplica.Shard });
     }
 
     // A member that was reachable when the plan was made may have failed since, so the quorum is checked again.
-    private GroupChange? NextOf(Replica replica) =>
-        node.Map.WantedOf(replica.Shard) is { IsDefault: false } wanted && !replica.Splits.PinsMembers
+    private GroupChange? NextChange(Replica replica) =>
+        node.Map.DesiredReplicasOf(replica.Shard) is { IsDefault: false } desired
+            && !replica.Splits.BlocksMembershipChanges
         && GroupChange.Next(
-            replica.Membership, wanted, replica.Peers.IsCaughtUp, id => IsLost(id, replica.PlaceOf(id), wanted),
-            replica.Members.IsSettled,
-            replica.Volume is { } volume ? id => volume.CanSpare(id, node.VolumeHost.IsAlive) : null) is { } change
-        && replica.Peers.HearsQuorumAfter(change.Steps) ? change : null;
+            replica.Membership, desired, replica.Peers.IsCaughtUp, id => IsLost(id, replica.NodeOf(id), desired),
+            replica.Members.IsLastChangeStable,
+            replica.Volume is { } volume
+                ? id => volume.CanRemoveLearner(id, node.VolumeHost.IsAlive)
+                : null) is { } change
+        && replica.Peers.ReachesQuorumAfter(change.Steps) ? change : null;
 
-    private bool IsLost(ReplicaId replica, NodeId place, ImmutableArray<Placement> wanted) =>
-        HasLeft(place)
-        || wanted.Any(other => other.Node == place && other.Replica != replica && other.Part != ReplicaPart.None);
+    private bool IsLost(ReplicaId replica, NodeId host, ImmutableArray<Placement> desired) =>
+        HasLeft(host)
+        || desired.Any(other => other.Node == host && other.Replica != replica && other.Role != ReplicaRole.None);
 
     // True if the map has the current members, and lists no replica that has left.
-    private bool IsReported(Replica replica) => node.Map.Placements?.Find(replica.Shard) is not { } known
-        || (replica.Members.Placements.SequenceEqual(known.Members) && !ListsDepartedReplica(known, replica));
+    private bool IsReported(Replica replica) => node.Map.Placements?.Find(replica.Shard) is not { } mapped
+        || (replica.Members.Placements.SequenceEqual(mapped.Members) && !ListsDepartedReplica(mapped, replica));
 
     // A replica that has left is reported at once, because its node may be waiting to host a replacement. Anything else
     // is reported when the group matches the map, or has made progress and is now blocked.
     private bool MayReport(Replica replica) =>
-        !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsReported(replica) && node.Map.Placements?.Find(replica.Shard) is { } known
-        && (ListsDepartedReplica(known, replica) || GroupChange.IsDone(replica.Members.Placements, known.Wanted)
-            || HasNewVotersAndWaits(known, replica)
-            || replica.Volume?.NeedsPlanner(known, node.VolumeHost.IsAlive) == true);
+        !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsReported(replica) && node.Map.Placements?.Find(replica.Shard) is { } mapped
+        && (ListsDepartedReplica(mapped, replica)
+            || GroupChange.MatchesDesired(replica.Members.Placements, mapped.Desired)
+            || HasNewVotersAndWaits(mapped, replica)
+            || replica.Volume?.NeedsPlanner(mapped, node.VolumeHost.IsAlive) == true);
 
     // The group may wait forever for a new replica whose node is lost. The planner replaces that replica only after the
     // map shows that the other new ones have joined.
-    private static bool HasNewVotersAndWaits(ShardPlacements known, Replica replica) =>
-        replica.Members.Placements.Any(member => member.Part == ReplicaPart.Voter && !known.Members.Contains(member))
-        && known.Wanted.Any(wanted => wanted.Part == ReplicaPart.Voter && !replica.Members.Placements.Contains(wanted));
+    private static bool HasNewVotersAndWaits(ShardPlacements mapped, Replica replica) =>
+        replica.Members.Placements.Any(member => member.Role == ReplicaRole.Voter && !mapped.Members.Contains(member))
+        && mapped.Desired.Any(
+            desired => desired.Role == ReplicaRole.Voter && !replica.Members.Placements.Contains(desired));
 
-    private static bool ListsDepartedReplica(ShardPlacements known, Replica replica) =>
-        known.Wanted.Any(placement => placement.Part == ReplicaPart.None && !replica.Membership.Contains(placement.Replica));
+    private static bool ListsDepartedReplica(ShardPlacements mapped, Replica replica) =>
+        mapped.Desired.Any(placement => placement.Role == ReplicaRole.None && !replica.Membership.Contains(placement.Replica));
 
     // Confirms leadership with a linearizable read before the members are reported. The report makes the map drop the
     // replicas that have left, and their nodes delete them, so no leader with an older map may add them again. Any
     // later leader reads the map after this read.
-    private void Confirm(Replica replica)
+    private void BeginReport(Replica replica)
     {
-        if (node.Map.Placements?.Find(replica.Shard) is not { } known) { return; }
+        if (node.Map.Placements?.Find(replica.Shard) is not { } mapped) { return; }
         ImmutableArray<Placement> members = replica.Members.Placements;
         _reporting.Add(replica.Shard);
-        replica.Read(new Barrier(Answered) { Shard = replica.Shard });
+        replica.Read(new CallbackRead(OnReadDone) { Shard = replica.Shard });
 
         // This runs on the replica's loop.
-        void Answered(bool isDone)
+        void OnReadDone(bool isDone)
         {
-            var report = new PlacementChange.Report(replica.Shard, known.WantedAt, members, replica.Applied);
+            var report = new PlacementChange.Report(replica.Shard, mapped.DesiredAt, members, replica.Applied);
             bool isConfirmed = isDone && replica.CanChangeMembers && replica.Members.Placements == members;
-            replica.Loop.Note(isConfirmed ? () => _reports.Add(report) : () => EndReport(replica.Shard));
+            replica.Loop.RunOnSystemLoop(isConfirmed ? () => _reports.Add(report) : () => EndReport(replica.Shard));
         }
     }
 
@@ -220,45 +233,45 @@ internal sealed class PlacementReconciler(NodeCore node)
     private void EndReport(ShardId shard)
     {
         _reporting.Remove(shard);
-        _noted.Add(shard);
+        _dirty.Add(shard);
     }
 
     // This member was removed from the cluster, so its map is stale, and following it would remove the members that
     // joined later. It transfers leadership instead, and only adds or promotes the replicas that a successor needs.
-    private void Leave(Replica replica)
+    private void LeaveGroup(Replica replica)
     {
         if (Successors(replica).Any())
         {
-            HandToNext(replica, [.. Successors(replica)]);
+            TransferToNext(replica, [.. Successors(replica)]);
             return;
         }
 
-        GroupChange? change = NextOf(replica);
+        GroupChange? change = NextChange(replica);
         ImmutableArray<(MembershipStep, ReplicaId)> steps = [.. (change?.Steps ?? []).Where(step => step.Step == MembershipStep.AddVoter || !change!.Places.IsEmpty)];
         if (steps.Length > 0) { Propose(replica, change! with { Steps = steps }); }
         // Another voter may have a newer map.
-        else if (!FillsSuccessor(replica)) { HandToNext(replica, replica.Membership.Voters); }
+        else if (!IsSuccessorCatchingUp(replica)) { TransferToNext(replica, replica.Membership.Voters); }
     }
 
     // True while a future voter is catching up. Another leader would restart that learner's snapshot.
-    private bool FillsSuccessor(Replica replica) =>
-        node.Map.WantedOf(replica.Shard) is { IsDefault: false } wanted && wanted.Any(one =>
-            one.Part == ReplicaPart.Voter && replica.Membership.Learners.Contains(one.Replica)
-            && replica.Peers.Hears(one.Replica));
+    private bool IsSuccessorCatchingUp(Replica replica) =>
+        node.Map.DesiredReplicasOf(replica.Shard) is { IsDefault: false } desired && desired.Any(target =>
+            target.Role == ReplicaRole.Voter && replica.Membership.Learners.Contains(target.Replica)
+            && replica.Peers.IsReachable(target.Replica));
 
-    private void Follow(Replica replica, GroupChange change)
+    private void ApplyChange(Replica replica, GroupChange change)
     {
         if (change.Steps.All(step => step.Replica != replica.Id)) { Propose(replica, change); }
         // A leader leaves its own demotion to its successor.
-        else if (Successors(replica).Any()) { replica.TransferToBest(Successors(replica).Contains); }
+        else if (Successors(replica).Any()) { replica.TransferToBestVoter(Successors(replica).Contains); }
         else { Propose(replica, change with { Steps = [.. change.Steps.Where(step => step.Replica != replica.Id)] }); }
     }
 
     private IEnumerable<ReplicaId> Successors(Replica replica)
     {
-        ImmutableArray<Placement> wanted = node.Map.WantedOf(replica.Shard);
-        return wanted.IsDefault ? []
-            : wanted.Where(placement => placement.Part == ReplicaPart.Voter && placement.Replica != replica.Id && replica.Membership.Voters.Contains(placement.Replica)).Select(static placement => placement.Replica);
+        ImmutableArray<Placement> desired = node.Map.DesiredReplicasOf(replica.Shard);
+        return desired.IsDefault ? []
+            : desired.Where(placement => placement.Role == ReplicaRole.Voter && placement.Replica != replica.Id && replica.Membership.Voters.Contains(placement.Replica)).Select(static placement => placement.Replica);
     }
 
     private static void Propose(Replica replica, GroupChange change)
@@ -269,12 +282,12 @@ internal sealed class PlacementReconciler(NodeCore node)
         }
     }
 
-    private sealed class Barrier(Action<bool> answered) : ReadRequest
+    private sealed class CallbackRead(Action<bool> onDone) : ReadRequest
     {
         public override void Complete(RequestOutcome outcome, IReadView? view)
         {
             view?.Dispose();
-            answered(outcome == RequestOutcome.Done);
+            onDone(outcome == RequestOutcome.Done);
         }
     }
 }

@@ -6,26 +6,26 @@ namespace Quorate.Replication;
 /// <summary>The state of a shard's group compared with its desired state.</summary>
 /// <param name="Shard">The shard's entry in the map.</param>
 /// <param name="Voters">The members with a voting replica, as last reported to the map.</param>
-/// <param name="Coming">The members that are to get a replica.</param>
-/// <param name="Going">The members that are to lose their replica.</param>
-/// <param name="HasMajority">True if a quorum of the voters is reachable.</param>
-/// <param name="IsShort">True if fewer voters are reachable than the shard should have.</param>
-public sealed record PlacedGroup(ShardPlacements Shard, ImmutableArray<NodeId> Voters, ImmutableArray<NodeId> Coming, ImmutableArray<NodeId> Going, bool HasMajority, bool IsShort)
+/// <param name="Joining">The members that are to get a replica.</param>
+/// <param name="Leaving">The members that are to lose their replica.</param>
+/// <param name="HasQuorum">True if a quorum of the voters is reachable.</param>
+/// <param name="IsUnderReplicated">True if fewer voters are reachable than the shard should have.</param>
+public sealed record PlacedGroup(ShardPlacements Shard, ImmutableArray<NodeId> Voters, ImmutableArray<NodeId> Joining, ImmutableArray<NodeId> Leaving, bool HasQuorum, bool IsUnderReplicated)
 {
     /// <summary>True while a replica is being added or removed.</summary>
-    public bool IsMoving => Coming.Length + Going.Length > 0;
+    public bool IsMoving => Joining.Length + Leaving.Length > 0;
 
     /// <summary>
     /// True if the shard is a site (an independent full copy of a keyspace), and enough sites are available for the
     /// keyspace to serve.
     /// </summary>
-    public bool IsCovered { get; init; }
+    public bool IsKeyspaceAvailable { get; init; }
 
     /// <summary>The members that hold a replica although they lack the label of the keyspace.</summary>
     public ImmutableArray<NodeId> WithoutLabel { get; init; } = [];
 
     /// <summary>True if requests fail because it has no quorum.</summary>
-    public bool IsUnavailable => !HasMajority && !IsCovered;
+    public bool IsUnavailable => !HasQuorum && !IsKeyspaceAvailable;
 }
 
 /// <summary>
@@ -39,15 +39,15 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
 {
     private readonly PlacementTable _withStandby = Table;
 
-    /// <summary>The map; see <see cref="PlacementTable.Serving"/>.</summary>
-    public PlacementTable Table { get; init; } = Table.Serving;
+    /// <summary>The map; see <see cref="PlacementTable.WithoutStandby"/>.</summary>
+    public PlacementTable Table { get; init; } = Table.WithoutStandby;
 
     /// <summary>
     /// The next steps. The cluster group's leader executes them, and the other members compute the same plan from the
     /// same load reports. The caller's thread computes it, and not the loop, because it is expensive with thousands of
     /// groups.
     /// </summary>
-    public PlacementPlan Plan => field ??= PlacementPlan.Make(Table, Nodes, Limits, Resting, Keyspaces);
+    public PlacementPlan Plan => field ??= PlacementPlan.Make(Table, Nodes, Limits, CoolingDown, Keyspaces);
 
     /// <summary>
     /// The placement of replicas in the standby region, the non-voting members for disaster recovery.
@@ -61,7 +61,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     public KeyspaceList Keyspaces { get; init; } = KeyspaceList.Empty;
 
     /// <summary>The shards whose leader has changed recently, and is therefore not moved again yet.</summary>
-    public IReadOnlySet<ShardId> Resting { get; init; } = ImmutableSortedSet<ShardId>.Empty;
+    public IReadOnlySet<ShardId> CoolingDown { get; init; } = ImmutableSortedSet<ShardId>.Empty;
 
     /// <summary>
     /// Shards that are known to have a quorum, although by the map's stale member list they would need a removed
@@ -90,7 +90,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     public long Clock { get; init; }
 
     /// <summary>The number of sleeping replicas on this node.</summary>
-    public int Asleep { get; init; }
+    public int SleepingReplicas { get; init; }
 
     /// <summary>The planner's limits.</summary>
     public PlacementLimits Limits { get; init; } = new();
@@ -100,30 +100,36 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// replica that the map has dropped. The last report of a dead member stays forever, and clients would otherwise be
     /// sent there.
     /// </summary>
-    public PlacementReport Current() => this with { Nodes = [.. Nodes.Select(member => member with { Load = CurrentLoadOf(member) })] };
+    public PlacementReport WithoutStaleLoad() => this with { Nodes = [.. Nodes.Select(member => member with { Load = CurrentLoadOf(member) })] };
 
     /// <summary>The report with only the members that have a label.</summary>
-    public PlacementReport Having(string label) => this with { Nodes = [.. Nodes.Where(member => member.Has(label))] };
+    public PlacementReport WithLabel(
+        string label) => this with { Nodes = [.. Nodes.Where(member => member.HasLabel(label))] };
 
     /// <summary>Every group, in order of its shard.</summary>
     public IEnumerable<PlacedGroup> Groups()
     {
-        HashSet<NodeId> there = [.. Nodes.Where(static member => member.IsHeard).Select(static member => member.Node)];
-        int full = Nodes.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });
+        HashSet<NodeId> reachable =
+            [.. Nodes.Where(static member => member.IsReachable).Select(static member => member.Node)];
+        int fullMembers = Nodes.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });
         foreach (ShardPlacements shard in Table.All)
         {
-            ImmutableArray<Placement> members = shard.Members.IsEmpty ? BeforeFirstReport(shard) : shard.Members;
-            NodeId[] voters = [.. members.Where(static member => member.Part == ReplicaPart.Voter).Select(static member => member.Node)];
-            int heard = voters.Count(there.Contains);
+            ImmutableArray<Placement> members = shard.Members.IsEmpty ? AssumedMembers(shard) : shard.Members;
+            NodeId[] voters = [.. members.Where(static member => member.Role == ReplicaRole.Voter).Select(static member => member.Node)];
+            int reachableVoters = voters.Count(reachable.Contains);
             var group = new PlacedGroup(
                 shard, [.. voters],
-                [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None && !members.Contains(placement)).Select(static placement => placement.Node)],
+                [.. shard.Desired.Where(placement => placement.Role != ReplicaRole.None && !members.Contains(placement)).Select(static placement => placement.Node)],
                 [
-                    .. shard.Wanted.Where(static one => one.Part == ReplicaPart.None).Select(static one => one.Node),
-                    .. voters.Where(voter => Table.IsStandby(voter) && shard.Wanted.All(one => one.Node != voter)),
+                    .. shard.Desired.Where(static replica => replica.Role == ReplicaRole.None).Select(
+                        static replica => replica.Node),
+                    .. voters.Where(
+                        voter => Table.IsStandby(voter) && shard.Desired.All(replica => replica.Node != voter)),
                 ],
-                HasMajority: 2 * heard > voters.Length || Shrinking.Contains(shard.Shard),
-                IsShort: heard < (shard.Copies == 0 ? full : shard.Copies))
+                HasQuorum: 2 * reachableVoters > voters.Length || Shrinking.Contains(shard.Shard),
+                IsUnderReplicated: reachableVoters < (shard.ReplicationFactor == 0
+                    ? fullMembers
+                    : shard.ReplicationFactor))
             {
                 WithoutLabel = shard.Label.Length == 0 ? [] : [.. members.Select(static member => member.Node)
                     .Where(node => Table.Traits.GetValueOrDefault(node)?.Labels.Satisfies(shard.Label) == false)],
@@ -134,7 +140,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
 
     /// <summary>Counts the available and the lost sites of a keyspace that has sites.</summary>
     public SiteCensus CensusOf(Keyspace keyspace) =>
-        new(keyspace, Table, Nodes.ToDictionary(static member => member.Node, static member => member.IsHeard));
+        new(keyspace, Table, Nodes.ToDictionary(static member => member.Node, static member => member.IsReachable));
 
     /// <summary>
     /// True if the cluster is about to rebuild a site of the keyspace whose members were removed or drained.
@@ -142,26 +148,26 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     public bool RebuildsSiteOf(Keyspace keyspace) => SiteRebuilds.Next(this, keyspace) is not null;
 
     /// <summary>The keyspaces with a site that shares a member with another, or is outside its region.</summary>
-    public IEnumerable<Keyspace> Crowded() =>
-        Keyspaces.All.Where(keyspace => keyspace.Sites.Any(site => MisplacedHolders(keyspace, site).Any()));
+    public IEnumerable<Keyspace> KeyspacesWithMisplacedSites() =>
+        Keyspaces.All.Where(keyspace => keyspace.Sites.Any(site => MisplacedHosts(keyspace, site).Any()));
 
     /// <summary>The number of shards that have or are to get a replica on the member.</summary>
-    public int CopiesOn(NodeId node) => Table.All.Count(shard => shard.Wanted.Any(placement => placement.Node == node) || shard.Members.Any(member => member.Node == node));
+    public int ReplicaCountOn(NodeId node) => Table.All.Count(shard => shard.Desired.Any(placement => placement.Node == node) || shard.Members.Any(member => member.Node == node));
 
     /// <summary>
     /// Returns the last reported leader, or none, and replica size of each shard. It covers all shards in one pass,
     /// because there may be thousands.
     /// </summary>
-    public Dictionary<ShardId, (NodeId Leader, long Bytes)> Held()
+    public Dictionary<ShardId, (NodeId Leader, long Bytes)> LeadersAndSizes()
     {
         var all = new Dictionary<ShardId, (NodeId Leader, long Bytes)>();
         foreach (NodeFacts member in Nodes)
         {
-            foreach (HeldShard held in member.Load?.Shards ?? [])
+            foreach (ReplicaLoad replica in member.Load?.Shards ?? [])
             {
-                (NodeId leader, long bytes) = all.GetValueOrDefault(held.Shard);
-                bytes = Math.Max(bytes, held.Bytes - held.DeadBytes);
-                all[held.Shard] = (leader == NodeId.None && held.IsLeader ? member.Node : leader, bytes);
+                (NodeId leader, long bytes) = all.GetValueOrDefault(replica.Shard);
+                bytes = Math.Max(bytes, replica.Bytes - replica.DeadBytes);
+                all[replica.Shard] = (leader == NodeId.None && replica.IsLeader ? member.Node : leader, bytes);
             }
         }
 
@@ -172,7 +178,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// The last reported progress of a shard's snapshots to new replicas. A move is absent if it has not begun, or only
     /// has to catch up on the log.
     /// </summary>
-    public IEnumerable<SentCopy> SentOf(ShardId shard) => Nodes.SelectMany(static member => member.Load?.Sent ?? []).Where(copy => copy.Shard == shard);
+    public IEnumerable<SnapshotSendStatus> SnapshotsOf(ShardId shard) => Nodes.SelectMany(static member => member.Load?.OutgoingSnapshots ?? []).Where(transfer => transfer.Shard == shard);
 
     /// <summary>True if moving a replica does not worsen the shard's distribution over zones.</summary>
     public bool KeepsZoneBalance(ShardPlacements shard, NodeId from, NodeId to) => PlacementPlan.KeepsZoneBalance(new(Table, Nodes, Limits), shard, from, to);
@@ -184,61 +190,63 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// <summary>
     /// Chooses the members for a new shard by the planner's rules. It returns fewer if too few qualify.
     /// </summary>
-    public ImmutableArray<NodeId> PlacesFor(ShardId shard, int copies, string label = "")
+    public ImmutableArray<NodeId> ChooseNodes(ShardId shard, int replicas, string label = "")
     {
         // A new shard is empty, so the limits on concurrent moves do not apply.
-        var draft = new PlanDraft(Table, Nodes, Limits with { CopiesAtOnce = int.MaxValue, BytesAtOnce = long.MaxValue });
+        var draft = new PlanDraft(Table, Nodes, Limits with { MaxConcurrentMoves = int.MaxValue, MaxBytesInFlight = long.MaxValue });
         var planned = new ShardPlacements(shard, [], LogIndex.Zero, [], LogIndex.Zero)
         {
-            Copies = copies,
+            ReplicationFactor = replicas,
             Label = label,
         };
-        while (planned.Wanted.Length < copies && draft.Receiver(planned, NodeId.None) is { Value: > 0 } next)
+        while (planned.Desired.Length < replicas && draft.ChooseTarget(planned, NodeId.None) is { Value: > 0 } next)
         {
-            planned = planned with { Wanted = planned.Wanted.Add(new(new((ulong)planned.Wanted.Length + 1), next, ReplicaPart.Voter)) };
+            planned = planned with { Desired = planned.Desired.Add(new(new((ulong)planned.Desired.Length + 1), next, ReplicaRole.Voter)) };
         }
 
-        return [.. planned.Wanted.Select(static placement => placement.Node).Order()];
+        return [.. planned.Desired.Select(static placement => placement.Node).Order()];
     }
 
     // The members that a group is assumed to have until its leader first reports them to the map.
-    private ImmutableArray<Placement> BeforeFirstReport(ShardPlacements shard) =>
+    private ImmutableArray<Placement> AssumedMembers(ShardPlacements shard) =>
         shard.UnreportedVoters(Keyspaces) is { IsEmpty: false } voters
-            ? [.. voters, .. shard.Wanted.Where(static one => one.Part == ReplicaPart.Learner)]
-            : [.. shard.Wanted.Where(static one => one.Part != ReplicaPart.None)];
+            ? [.. voters, .. shard.Desired.Where(static replica => replica.Role == ReplicaRole.Learner)]
+            : [.. shard.Desired.Where(static replica => replica.Role != ReplicaRole.None)];
 
     // A site adds no redundancy while it is still copying data, or while it waits to move to a member that no other
     // site uses.
     private PlacedGroup AsSite(PlacedGroup group, KeyspaceSite site)
     {
         Keyspace keyspace = Keyspaces.Find(site.Shard)!;
-        bool isToMove = MisplacedHolders(keyspace, site).Any() && Nodes.Any(member =>
+        bool needsMove = MisplacedHosts(keyspace, site).Any() && Nodes.Any(member =>
             member is { IsVoter: true, Mode: not MemberMode.Leaving } && !group.Voters.Contains(member.Node)
-            && member.Traits.IsIn(site.Region) && Table.SiteFits(Keyspaces, site.Shard, member.Node));
+            && member.Traits.IsInRegion(site.Region) && Table.SiteRulesAllow(Keyspaces, site.Shard, member.Node));
         return group with
         {
-            IsShort = group.IsShort || site.IsFilling || isToMove,
-            IsCovered = CensusOf(keyspace).IsAvailable,
+            IsUnderReplicated = group.IsUnderReplicated || site.IsCatchingUp || needsMove,
+            IsKeyspaceAvailable = CensusOf(keyspace).IsAvailable,
         };
     }
 
-    private IEnumerable<NodeId> MisplacedHolders(Keyspace keyspace, KeyspaceSite site) =>
-        Table.Find(site.Shard) is not { Copies: > 0 } placed ? [] : placed.Wanted.Select(static one => one.Node)
+    private IEnumerable<NodeId> MisplacedHosts(Keyspace keyspace, KeyspaceSite site) =>
+        Table.Find(site.Shard) is not { ReplicationFactor: > 0 } placed
+            ? []
+            : placed.Desired.Select(static replica => replica.Node)
             .Where(holder => Table.Traits.ContainsKey(holder) && (site.Region.Length > 0
-                ? !Table.TraitsOf(holder).IsIn(site.Region)
-                : Table.OtherSites(keyspace, site.Shard).Contains(holder)));
+                ? !Table.TraitsOf(holder).IsInRegion(site.Region)
+                : Table.MembersOfOtherSites(keyspace, site.Shard).Contains(holder)));
 
     private NodeLoad? CurrentLoadOf(NodeFacts member) => member.Load is not { } load ? null : load with
     {
         Shards =
         [
-            .. load.Shards.Where(held => member.Traits.IsStandby || MayHold(member.Node, Table.Find(held.Shard)))
-                .Select(held => held with { IsLeader = held.IsLeader && member.IsHeard }),
+            .. load.Shards.Where(replica => member.Traits.IsStandby || MayHold(member.Node, Table.Find(replica.Shard)))
+                .Select(replica => replica with { IsLeader = replica.IsLeader && member.IsReachable }),
         ],
-        Sent = member.IsHeard ? load.Sent : [],
+        OutgoingSnapshots = member.IsReachable ? load.OutgoingSnapshots : [],
     };
 
     // This node's map may not have a new shard yet.
     private static bool MayHold(NodeId node, ShardPlacements? shard) =>
-        shard is null || shard.Wanted.Any(placement => placement.Node == node) || shard.Members.Any(placement => placement.Node == node);
+        shard is null || shard.Desired.Any(placement => placement.Node == node) || shard.Members.Any(placement => placement.Node == node);
 }

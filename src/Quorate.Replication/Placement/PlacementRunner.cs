@@ -12,35 +12,35 @@ namespace Quorate.Replication;
 internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 {
     private readonly SortedDictionary<NodeId, NodeLoad> _loads = [];
-    private readonly SortedDictionary<NodeId, Dictionary<ShardId, StandbyCopy>> _copies = [];
+    private readonly SortedDictionary<NodeId, Dictionary<ShardId, StandbyReplicaStatus>> _standbyReports = [];
 
     // The tick of the last contact with each member, or else the tick at which it became known.
-    private readonly SortedDictionary<NodeId, long> _heard = [];
+    private readonly SortedDictionary<NodeId, long> _lastContact = [];
 
     // The NodeCore.Age until which each shard's leader is not moved again.
-    private readonly SortedDictionary<ShardId, long> _resting = [];
+    private readonly SortedDictionary<ShardId, long> _cooldownUntil = [];
 
     // The NodeCore.Age at which each shard's split was last requested.
-    private readonly SortedDictionary<ShardId, long> _splitAsked = [];
-    private readonly SplitSurveys _surveys = new(node, config);
-    private readonly WriteRates _paces = new();
+    private readonly SortedDictionary<ShardId, long> _splitRequestedAt = [];
+    private readonly SplitMonitor _splitMonitor = new(node, config);
+    private readonly WriteRates _writeRates = new();
     private readonly ReportedWriteRates _reportedRates = new();
 
     // The inputs of the last empty plan.
-    private (PlacementTable Table, ulong State) _quiet = (PlacementTable.Empty, 0);
+    private (PlacementTable Table, ulong State) _emptyPlanInputs = (PlacementTable.Empty, 0);
     private long _reportedTick;
     private long _leadingSince;
     private long _nextTransfers; // The tick by which the reports show the outcome of the last transfers.
 
     // The number of proposed moves and splits that have not completed.
     private int _inFlight;
-    private bool _isDescribing;
+    private bool _isReportingTraits;
     private bool _isReportingEncryption;
     private bool _isOutage;
     private bool _isLeading;
 
     /// <summary>A copy of the set of shards whose leader is not moved yet, because it was moved recently.</summary>
-    public IReadOnlySet<ShardId> Resting => _resting.Keys.ToHashSet();
+    public IReadOnlySet<ShardId> CoolingDown => _cooldownUntil.Keys.ToHashSet();
 
     /// <summary>
     /// True if this node leads the cluster group, and knows which members are reachable. For the first election timeout
@@ -63,43 +63,48 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     {
         node.Moves.Tick(config.MoveBytesPerSecond, SecondTicks);
         if (node.Level < FeatureLevel.Copies || node.IsStopping || node.Map.Placements is not { } table) { return; }
-        if (node.Now % node.Config.Raft.HeartbeatTicks == 0) { NoteHeard(); }
-        if (_reportedTick == 0 || node.Now - _reportedTick >= config.LoadTicks) { node.Control(ReportLoad); }
+        if (node.Now % node.Config.Raft.HeartbeatTicks == 0) { RecordContacts(); }
+        if (_reportedTick == 0 || node.Now - _reportedTick >= config.LoadReportTicks)
+        {
+            node.RunInControlTurn(ReportLoad);
+        }
+
         if (config.Encrypts && !table.Encryption.Includes(node.Config.Node)) { ReportEncryption(); }
         if (node.Now % config.PlanTicks != 0) { return; }
-        Replica? keeper = node.Find(node.Map.Keeper);
-        bool isLeading = keeper is { Role: Role.Leader };
+        Replica? mapReplica = node.Find(node.Map.MapShard);
+        bool isLeading = mapReplica is { Role: Role.Leader };
         if (isLeading && !_isLeading)
         {
-            _heard.Clear(); // This node may have been partitioned itself, so earlier silence proves nothing.
-            NoteHeard();
+            _lastContact.Clear(); // This node may have been partitioned itself, so earlier silence proves nothing.
+            RecordContacts();
             _leadingSince = node.Now;
         }
 
         _isLeading = isLeading;
-        Describe(table);
-        HandOver(table);
+        ReportTraits(table);
+        ShedLeaderships(table);
         if (!isLeading) { return; }
-        if (RegionSwitch.TryPropose(keeper!, table)) { return; }
-        ShareVotes(keeper!, table, with: NodeId.None, without: NodeId.None);
+        if (RegionSwitch.TryPropose(mapReplica!, table)) { return; }
+        RebalanceVotes(mapReplica!, table, with: NodeId.None, without: NodeId.None);
         if (!IsPlanning) { return; }
-        Plan(table, keeper!);
-        Split(table);
+        Plan(table, mapReplica!);
+        BeginNextSplit(table);
     }
 
     /// <summary>Moves the votes of the cluster group to the members that <see cref="ClusterVotes"/> chooses.</summary>
-    /// <param name="keeper">This node's replica, which leads the cluster group.</param>
+    /// <param name="mapReplica">This node's replica, which leads the cluster group.</param>
     /// <param name="table">The map.</param>
     /// <param name="with">A member that must get a vote because it is to lead, or none.</param>
     /// <param name="without">A member that is to be removed, or none.</param>
     /// <returns>True if a membership change was proposed.</returns>
-    public bool ShareVotes(Replica keeper, PlacementTable table, NodeId with, NodeId without)
+    public bool RebalanceVotes(Replica mapReplica, PlacementTable table, NodeId with, NodeId without)
     {
-        if (keeper.Members.Placements.Length <= ClusterVotes.MaxVoters && keeper.Members.Standbys.IsEmpty) { return false; }
-        if (node.Level < ClusterVotes.Level || !keeper.CanChangeMembers) { return false; }
-        if (keeper.AppliedLevel < ClusterVotes.Level)
+        if (mapReplica.Members.Placements.Length <= ClusterVotes.MaxVoters && mapReplica.Members.Standbys.IsEmpty) { return false; }
+        if (node.Level < ClusterVotes.Level || !mapReplica.CanChangeMembers) { return false; }
+        if (mapReplica.AppliedLevel < ClusterVotes.Level)
         {
-            keeper.ProposeLevel(); // An older build must stop first, or it would treat these full members as learners.
+            // An older build must stop first, or it would treat these full members as learners.
+            mapReplica.ProposeLevel();
             return false;
         }
 
@@ -107,48 +112,52 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         Dictionary<NodeId, NodeFacts> known = facts.ToDictionary(static member => member.Node);
         ImmutableArray<Placement> leaders =
         [
-            .. keeper.Members.Placements.Where(
-                member => member.Node == with || (member.Node == node.Config.Node && IsFit(member))),
+            .. mapReplica.Members.Placements.Where(
+                member => member.Node == with || (member.Node == node.Config.Node && IsEligible(member))),
         ];
-        ImmutableArray<Placement> wanted =
-            ClusterVotes.Wanted(keeper.Members.Placements, Stays, IsFit, ZoneRules.Of(facts), leaders);
+        ImmutableArray<Placement> desired =
+            ClusterVotes.DesiredRoles(
+                mapReplica.Members.Placements, KeepsVote, IsEligible, ZoneRules.Of(facts), leaders);
         GroupChange? change =
-            GroupChange.Next(keeper.Membership, wanted, keeper.Peers.IsCaughtUp, static _ => false, isSettled: true);
+            GroupChange.Next(
+                mapReplica.Membership, desired, mapReplica.Peers.IsCaughtUp, static _ => false, isStable: true);
 
         // The leader keeps its vote until it has transferred leadership; see ShedLeaderships.
-        ImmutableArray<(MembershipStep Step, ReplicaId Replica)> steps = [.. (change?.Steps ?? []).Where(step => step.Replica != keeper.Id)];
+        ImmutableArray<(MembershipStep Step, ReplicaId Replica)> steps = [.. (change?.Steps ?? []).Where(step => step.Replica != mapReplica.Id)];
         return steps.Length > 0
-            && keeper.MemberChanges.Propose(new(steps, JointTransition.Auto, default), []) == ProposeOutcome.Appended;
+            && mapReplica.MemberChanges.Propose(
+                new(steps, JointTransition.Auto, default), []) == ProposeOutcome.Appended;
 
         // While there are too many voters, those that are not caught up lose their vote first, however short their
         // absence. Three of seven may just have failed, and the other four are then needed.
-        bool Stays(ReplicaId replica) =>
-            keeper.Membership.IsVoter(replica) && (keeper.Membership.Voters.Length <= ClusterVotes.MaxVoters
-                || replica == keeper.Id || keeper.Peers.IsCaughtUp(replica));
+        bool KeepsVote(ReplicaId replica) =>
+            mapReplica.Membership.IsVoter(replica) && (mapReplica.Membership.Voters.Length <= ClusterVotes.MaxVoters
+                || replica == mapReplica.Id || mapReplica.Peers.IsCaughtUp(replica));
 
         // A member without traits in the map has never been up.
-        bool IsFit(Placement member) =>
+        bool IsEligible(Placement member) =>
             member.Node != without && table.Traits.ContainsKey(member.Node) && known.TryGetValue(member.Node, out NodeFacts? reported) && reported is { IsLost: false, Mode: MemberMode.Full } &&
-            (keeper.Membership.IsVoter(member.Replica) ? reported.Silence < config.VoteAfter
-            : reported is { IsHeard: true, Load: null or { Pressure: < PlacementPlan.Refuses } }
-                && keeper.Peers.IsCaughtUp(member.Replica));
+            (mapReplica.Membership.IsVoter(member.Replica) ? reported.UnreachableMilliseconds < config.MoveVoteAfter
+            : reported is { IsReachable: true, Load: null or { Pressure: < PlacementPlan.RefusalPressure } }
+                && mapReplica.Peers.IsCaughtUp(member.Replica));
     }
 
     /// <summary>Records a member's load report.</summary>
-    public void Heard(NodeId from, NodeLoad load)
+    public void RecordReport(NodeId from, NodeLoad load)
     {
-        _loads[from] = _reportedRates.Kept(load, node.Milliseconds);
-        _heard[from] = node.Now;
-        node.VolumeHost.Heard(from, load);
-        node.Quotas.Heard(load);
+        _loads[from] = _reportedRates.WithRetainedRate(load, node.Milliseconds);
+        _lastContact[from] = node.Now;
+        node.VolumeHost.OnLoadReport(from, load);
+        node.Quotas.OnLoadReport(load);
     }
 
     /// <summary>Records a standby member's report of its replicas' progress.</summary>
-    public void Heard(NodeId from, Dictionary<ShardId, StandbyCopy> copies) => _copies[from] = copies;
+    public void RecordReport(
+        NodeId from, Dictionary<ShardId, StandbyReplicaStatus> replicas) => _standbyReports[from] = replicas;
 
     /// <summary>True if there was contact with a member within the last three load report intervals.</summary>
-    public bool HasHeardLately(NodeId member) =>
-        node.Now - _heard.GetValueOrDefault(member, node.Now) <= 3L * config.LoadTicks;
+    public bool HasRecentContact(NodeId member) =>
+        node.Now - _lastContact.GetValueOrDefault(member, node.Now) <= 3L * config.LoadReportTicks;
 
     /// <summary>Reports this member's load in the next tick, because it has changed abruptly.</summary>
     public void ReportLoadSoon() => _reportedTick = 0;
@@ -156,15 +165,15 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     /// <summary>Reports this member's load with the next frames, unless the next tick is to do so.</summary>
     public void ReportLoadNow()
     {
-        if (_reportedTick != 0 && !node.IsStopping) { node.Control(ReportLoad); }
+        if (_reportedTick != 0 && !node.IsStopping) { node.RunInControlTurn(ReportLoad); }
     }
 
     /// <summary>True if a member's last load report says that it refuses writes.</summary>
     public bool RefusesWrites(NodeId member) =>
-        _loads.GetValueOrDefault(member) is { Pressure: >= PlacementPlan.Refuses };
+        _loads.GetValueOrDefault(member) is { Pressure: >= PlacementPlan.RefusalPressure };
 
     /// <summary>The members that have last reported that they accept writes, and whose mode lets them lead.</summary>
-    public NodeId[] WillingLeaders() => node.Map.Placements is not { } table ? [] :
+    public NodeId[] EligibleLeaders() => node.Map.Placements is not { } table ? [] :
     [
         .. Facts(table).Where(static member => member is { Mode: MemberMode.Full, Load.RefusesWrites: false })
             .Select(static member => member.Node),
@@ -176,141 +185,145 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     /// </summary>
     public ImmutableArray<NodeFacts> Facts(PlacementTable table)
     {
-        Replica? keeper = node.FindAny(node.Map.Keeper);
-        long timeoutTicks = keeper is { Role: Role.Leader } ? node.Config.Raft.ElectionTicks : 3L * config.LoadTicks;
+        Replica? mapReplica = node.FindAny(node.Map.MapShard);
+        long timeoutTicks =
+            mapReplica is { Role: Role.Leader } ? node.Config.Raft.ElectionTicks : 3L * config.LoadReportTicks;
         return
         [
             .. node.Map.Members.OrderBy(static member => member.Node).Select(member =>
             {
                 MemberTraits traits = table.TraitsOf(member.Node);
-                MemberMode mode = traits.ModeAt(keeper?.ClockNow ?? 0);
-                long ticks = member.Node == node.Config.Node ? 0 : node.Now - _heard.GetValueOrDefault(member.Node, node.Now);
+                MemberMode mode = traits.ModeAt(mapReplica?.ClockNow ?? 0);
+                long ticks = member.Node == node.Config.Node ? 0 : node.Now - _lastContact.GetValueOrDefault(member.Node, node.Now);
                 long silence = ticks <= timeoutTicks ? 0 : ticks * node.Config.TickMilliseconds;
                 return new NodeFacts(traits)
                 {
                     Mode = mode,
-                    IsVoter = member.Part == ReplicaPart.Voter,
-                    Silence = silence,
+                    IsVoter = member.Role == ReplicaRole.Voter,
+                    UnreachableMilliseconds = silence,
                     // A leaving member that is unreachable cannot hand over its replicas, so it counts as lost at once.
                     IsLost = mode == MemberMode.Leaving ? silence > 0 : config.ReplaceAfter > 0 && mode != MemberMode.Maintenance && silence >= config.ReplaceAfter,
                     Load = _loads.GetValueOrDefault(member.Node),
-                    Copies = _copies.GetValueOrDefault(member.Node) ?? [],
+                    StandbyReplicas = _standbyReports.GetValueOrDefault(member.Node) ?? [],
                 };
             }),
         ];
     }
 
-    private void NoteHeard()
+    private void RecordContacts()
     {
         foreach (Placement member in node.Map.Members)
         {
-            if (node.Hears(member.Node)) { _heard[member.Node] = node.Now; }
-            else { _heard.TryAdd(member.Node, node.Now); }
+            if (node.IsLive(member.Node)) { _lastContact[member.Node] = node.Now; }
+            else { _lastContact.TryAdd(member.Node, node.Now); }
         }
     }
 
     private void ReportLoad()
     {
         _reportedTick = node.Now;
-        Replica[] held = [.. node.Shards.Where(shard => shard != node.Map.Keeper).Select(node.Find).OfType<Replica>()];
-        ShardStatus[] statuses = [.. held.Select(static replica => replica.Status())];
-        foreach (Replica replica in held) { replica.ReportedContent = QuotaGate.ContentOf(replica); }
-        _paces.Keep(held.Select(static replica => replica.Shard).ToHashSet());
-        _reportedRates.Forget(node.Milliseconds);
+        Replica[] replicas =
+            [.. node.Shards.Where(shard => shard != node.Map.MapShard).Select(node.Find).OfType<Replica>()];
+        ShardStatus[] statuses = [.. replicas.Select(static replica => replica.Status())];
+        foreach (Replica replica in replicas) { replica.ReportedContentSize = QuotaGate.ContentBytesOf(replica); }
+        _writeRates.RetainOnly(replicas.Select(static replica => replica.Shard).ToHashSet());
+        _reportedRates.RemoveExpired(node.Milliseconds);
 
         // An older release closes the connection on the optional parts.
         bool reportsAll = node.Level >= FeatureLevel.ManyKeyspaces;
-        (long total, long free) = config.Space?.Invoke() ?? default;
+        (long total, long free) = config.DiskSpace?.Invoke() ?? default;
         if (free < 0) { total = 0; } // The measurement failed, so the size is reported as unknown.
         bool refuses = node.DiskNearlyFull || node.DiskStalled;
         var load = new NodeLoad(
             Math.Max(0, total), Math.Clamp(free, 0, Math.Max(0, total)),
-            refuses ? PlacementPlan.Refuses : statuses.Select(static status => status.WritePressure).DefaultIfEmpty().Max(),
-            [.. held.Zip(statuses, Held)])
+            refuses ? PlacementPlan.RefusalPressure : statuses.Select(static status => status.WritePressure).DefaultIfEmpty().Max(),
+            [.. replicas.Zip(statuses, LoadOf)])
         {
-            Sent = reportsAll ? [.. held.SelectMany(static replica => replica.Sent)] : [],
-            Splits = node.Level >= FeatureLevel.AutomaticSplits ? _surveys.Update() : [],
+            OutgoingSnapshots = reportsAll ? [.. replicas.SelectMany(static replica => replica.OutgoingSnapshots)] : [],
+            Splits = node.Level >= FeatureLevel.AutomaticSplits ? _splitMonitor.Update() : [],
         };
-        Heard(node.Config.Node, load);
-        node.Standby.ReportCopies();
+        RecordReport(node.Config.Node, load);
+        node.Standby.ReportReplicas();
         foreach (Placement member in node.Map.Members)
         {
             if (member.Node != node.Config.Node && member.Node != NodeId.None) { PeerFrame.AddLoad(node.FrameTo(member.Node), load); }
         }
 
-        HeldShard Held(Replica replica, ShardStatus now) => new(now.Shard, now.DiskBytes, now.Role == Role.Leader)
+        ReplicaLoad LoadOf(
+            Replica replica, ShardStatus status) => new(status.Shard, status.DiskBytes, status.Role == Role.Leader)
         {
-            WriteRate = reportsAll ? _paces.Of(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0,
-            DeadBytes = node.Level >= FeatureLevel.DeadByteReports ? now.DeadBytes : 0,
+            WriteRate = reportsAll ? _writeRates.Update(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0,
+            DeadBytes = node.Level >= FeatureLevel.DeadByteReports ? status.DeadBytes : 0,
             Volume = replica.Volume?.Size,
-            IsPinned = BalancesLeaders && replica.HandOvers.IsPinned,
-            IsUnready = BalancesLeaders && !IsReadyToLead(replica, now),
-            Unheard = BalancesLeaders ? now.Members.Count(member => !HasHeardLately(member.Node)) : 0,
-            RecentRate = BalancesLeaders ? _paces.RecentOf(replica.Shard) : 0,
+            IsPinned = BalancesLeaders && replica.LeadershipTransfers.IsPinned,
+            IsUnready = BalancesLeaders && !IsReadyToLead(replica, status),
+            UnreachablePeers = BalancesLeaders ? status.Members.Count(member => !HasRecentContact(member.Node)) : 0,
+            RecentRate = BalancesLeaders ? _writeRates.RecentRateOf(replica.Shard) : 0,
         };
     }
 
     // A member that has just started may not have opened its ports, or may be about to crash again.
-    private bool IsReadyToLead(Replica replica, ShardStatus now) => node.Now >= 2L * config.LoadTicks
-        && replica.IsRebuilt && now.Commit.Value <= now.Applied.Value + ReplicaPeers.MaxMissingEntries;
+    private bool IsReadyToLead(Replica replica, ShardStatus status) => node.Now >= 2L * config.LoadReportTicks
+        && replica.IsRebuilt && status.Commit.Value <= status.Applied.Value + ReplicaPeers.MaxMissingEntries;
 
-    private void Describe(PlacementTable table)
+    private void ReportTraits(PlacementTable table)
     {
         NodeId self = node.Config.Node;
-        long disk = config.Space?.Invoke().Total ?? 0;
+        long disk = config.DiskSpace?.Invoke().Total ?? 0;
         long weight = config.Weight > 0 ? config.Weight : disk > 0 ? Math.Max(1, disk >> 30) : table.TraitsOf(self).Weight;
         MemberLabels labels = node.Level >= FeatureLevel.Labels ? config.Labels : default;
         bool isReported = table.Traits.TryGetValue(self, out MemberTraits? known) && known.Zone == config.Zone &&
             known.Labels == labels &&
             // Some file systems report a size that fluctuates slightly.
             (config.Weight > 0 ? known.Weight == weight : 10 * Math.Abs(known.Weight - weight) <= known.Weight);
-        if (isReported || _isDescribing || node.Map.Members.All(member => member.Node != self) || node.Find(node.Map.Keeper) is not { } keeper) { return; }
-        _isDescribing = true;
-        var described = new PlacementChange.Describe(self, config.Zone, weight) { Labels = labels };
-        keeper.Propose(new HostRequest(_ => _isDescribing = false) { Shard = keeper.Shard, Command = HostCommand.Describe(described) });
+        if (isReported || _isReportingTraits || node.Map.Members.All(member => member.Node != self) || node.Find(node.Map.MapShard) is not { } mapReplica) { return; }
+        _isReportingTraits = true;
+        var change = new PlacementChange.Describe(self, config.Zone, weight) { Labels = labels };
+        mapReplica.Propose(new HostRequest(_ => _isReportingTraits = false) { Shard = mapReplica.Shard, Command = HostCommand.DescribeMember(change) });
     }
 
     private void ReportEncryption()
     {
         NodeId self = node.Config.Node;
         if (_isReportingEncryption || node.Level < FeatureLevel.RequiredEncryption
-            || node.Map.Members.All(member => member.Node != self) || node.Find(node.Map.Keeper) is not { } keeper)
+            || node.Map.Members.All(member => member.Node != self)
+            || node.Find(node.Map.MapShard) is not { } mapReplica)
         {
             return;
         }
 
         _isReportingEncryption = true;
-        keeper.Propose(new HostRequest(_ => _isReportingEncryption = false)
+        mapReplica.Propose(new HostRequest(_ => _isReportingEncryption = false)
         {
-            Shard = keeper.Shard,
-            Command = HostCommand.Encrypts(self),
+            Shard = mapReplica.Shard,
+            Command = HostCommand.ReportEncryption(self),
         });
     }
 
     // Transfers all leaderships while this member is in maintenance or is being drained.
-    private void HandOver(PlacementTable table)
+    private void ShedLeaderships(PlacementTable table)
     {
         if (table.TraitsOf(node.Config.Node).Mode == MemberMode.Full) { return; }
         ImmutableArray<NodeFacts> facts = Facts(table);
         if (facts.All(member => member.Node != node.Config.Node || member.Mode == MemberMode.Full)) { return; }
-        HashSet<NodeId> able = [.. facts.Where(static member => member is { IsHeard: true, Mode: MemberMode.Full }).Select(static member => member.Node)];
-        node.Control(() =>
+        HashSet<NodeId> eligible = [.. facts.Where(static member => member is { IsReachable: true, Mode: MemberMode.Full }).Select(static member => member.Node)];
+        node.RunInControlTurn(() =>
         {
             foreach (Replica replica in node.Replicas)
             {
-                replica.TransferToBest(voter => able.Contains(replica.PlaceOf(voter)));
+                replica.TransferToBestVoter(voter => eligible.Contains(replica.NodeOf(voter)));
             }
         });
     }
 
-    private void Plan(PlacementTable table, Replica keeper)
+    private void Plan(PlacementTable table, Replica mapReplica)
     {
         Invariant.Holds(_inFlight >= 0, $"{-_inFlight} steps were completed twice");
         ImmutableArray<NodeFacts> facts = Facts(table);
-        ulong state = StateOf(facts);
-        if (_inFlight > 0 || _quiet == (table, state) || facts.Any(static member => member is { IsHeard: true, Load: null })) { return; }
-        foreach (ShardId rested in _resting.Where(shard => shard.Value <= node.Age).Select(static shard => shard.Key).ToArray()) { _resting.Remove(rested); }
-        PlacementPlan plan = PlacementPlan.Make(table, facts, Limits, Resting, node.Keyspaces);
+        ulong inputHash = HashInputs(facts);
+        if (_inFlight > 0 || _emptyPlanInputs == (table, inputHash) || facts.Any(static member => member is { IsReachable: true, Load: null })) { return; }
+        foreach (ShardId expired in _cooldownUntil.Where(shard => shard.Value <= node.TicksWithSkips).Select(static shard => shard.Key).ToArray()) { _cooldownUntil.Remove(expired); }
+        PlacementPlan plan = PlacementPlan.Make(table, facts, Limits, CoolingDown, node.Keyspaces);
         if (plan.IsOutage && !_isOutage)
         {
             node.ReportAlarming(
@@ -319,39 +332,44 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         }
 
         _isOutage = plan.IsOutage;
-        foreach (PlacementStep step in plan.Steps) { ProposeMove(keeper, step); }
+        foreach (PlacementStep step in plan.Steps) { ProposeMove(mapReplica, step); }
         ImmutableArray<PlacementStep> standby = new StandbyPlan(table, facts, node.Keyspaces).Make(config.Limits);
-        foreach (PlacementStep step in standby) { ProposeMove(keeper, step, isStandby: true); }
+        foreach (PlacementStep step in standby) { ProposeMove(mapReplica, step, isStandby: true); }
         foreach (LeaderStep step in node.Now >= _nextTransfers ? plan.Leaders : [])
         {
-            if (BalancesLeaders) { _nextTransfers = node.Now + config.LoadTicks + node.Config.Raft.ElectionTicks; }
-            _resting[step.Shard] = node.Age + (BalancesLeaders ? config.RestTicks / 3 : config.RestTicks);
+            if (BalancesLeaders)
+            {
+                _nextTransfers = node.Now + config.LoadReportTicks + node.Config.Raft.ElectionTicks;
+            }
+
+            _cooldownUntil[step.Shard] =
+                node.TicksWithSkips + (BalancesLeaders ? config.CooldownTicks / 3 : config.CooldownTicks);
             AssumeTransferred(step);
-            if (step.From == node.Config.Node) { LeadElsewhere(step.Shard, step.To); }
-            else { PeerFrame.AddLeadElsewhere(node.FrameTo(step.From), step.Shard, step.To); }
+            if (step.From == node.Config.Node) { TransferLeadership(step.Shard, step.To); }
+            else { PeerFrame.AddTransferRequest(node.FrameTo(step.From), step.Shard, step.To); }
         }
 
-        _quiet = plan.Steps.IsEmpty && plan.Leaders.IsEmpty && _resting.Count == 0 ? (table, state) : (PlacementTable.Empty, 0);
+        _emptyPlanInputs = plan.Steps.IsEmpty && plan.Leaders.IsEmpty && _cooldownUntil.Count == 0 ? (table, inputHash) : (PlacementTable.Empty, 0);
     }
 
     // A shard has a cooldown after each split request, so that one that is rejected repeatedly does not block the
     // others.
-    private void Split(PlacementTable table)
+    private void BeginNextSplit(PlacementTable table)
     {
         if (_inFlight > 0 || _loads.Values.All(static load => load.Splits.IsEmpty)) { return; }
-        foreach ((ShardId shard, long asked) in _splitAsked.ToArray())
+        foreach ((ShardId shard, long requestedAt) in _splitRequestedAt.ToArray())
         {
-            if (node.Age - asked >= config.RestTicks) { _splitAsked.Remove(shard); }
+            if (node.TicksWithSkips - requestedAt >= config.CooldownTicks) { _splitRequestedAt.Remove(shard); }
         }
 
         var report = new PlacementReport(table, Facts(table)) { Keyspaces = node.Keyspaces };
-        if (SplitRules.Next(report, _splitAsked.Keys.ToHashSet()) is not { } split) { return; }
-        _splitAsked[split.Shard] = node.Age;
+        if (SplitRules.Next(report, _splitRequestedAt.Keys.ToHashSet()) is not { } split) { return; }
+        _splitRequestedAt[split.Shard] = node.TicksWithSkips;
         _inFlight++;
-        node.ChangeMap(HostCommand.BeginSplit(new(split.Shard, split.Slot)), _ =>
+        node.ProposeMapChange(HostCommand.BeginSplit(new(split.Shard, split.Slot)), _ =>
         {
             _inFlight--;
-            GroupSplit? begun = node.Keyspaces.Find(split.Shard)?.Splitting;
+            GroupSplit? begun = node.Keyspaces.Find(split.Shard)?.ActiveSplit;
             if (begun?.Parent != split.Shard || begun.Child.Slots.First != split.Slot) { return; }
             bool isBySize = split.Reason == SplitReason.Size;
             Splits = isBySize ? (Splits.BySize + 1, Splits.ByLoad) : (Splits.BySize, Splits.ByLoad + 1);
@@ -363,12 +381,15 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     }
 
     /// <summary>Transfers a shard's leadership at the planner's request.</summary>
-    public void LeadElsewhere(ShardId shard, NodeId to) => node.SendTo(
+    public void TransferLeadership(ShardId shard, NodeId to) => node.RunOnReplica(
         shard,
         replica =>
         {
-            if (config.BalancesLeadersAt(replica.Loop.Level)) { replica.HandOvers.Offer(to); }
-            else { replica.TransferToBest(voter => replica.PlaceOf(voter) == to && replica.Peers.IsCaughtUp(voter)); }
+            if (config.BalancesLeadersAt(replica.Loop.Level)) { replica.LeadershipTransfers.ScheduleTransfer(to); }
+            else
+            {
+                replica.TransferToBestVoter(voter => replica.NodeOf(voter) == to && replica.Peers.IsCaughtUp(voter));
+            }
         });
 
     // Load reports are seconds apart. A transfer is assumed complete until the next report, or each plan would move
@@ -377,44 +398,44 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     {
         foreach ((NodeId member, bool leads) in new[] { (step.From, false), (step.To, true) })
         {
-            if (_loads.TryGetValue(member, out NodeLoad? load)) { _loads[member] = load with { Shards = [.. load.Shards.Select(held => held.Shard == step.Shard ? held with { IsLeader = leads } : held)] }; }
+            if (_loads.TryGetValue(member, out NodeLoad? load)) { _loads[member] = load with { Shards = [.. load.Shards.Select(replica => replica.Shard == step.Shard ? replica with { IsLeader = leads } : replica)] }; }
         }
     }
 
-    private void ProposeMove(Replica keeper, PlacementStep step, bool isStandby = false)
+    private void ProposeMove(Replica mapReplica, PlacementStep step, bool isStandby = false)
     {
         _inFlight++;
-        keeper.Propose(new HostRequest(outcome =>
+        mapReplica.Propose(new HostRequest(outcome =>
         {
             _inFlight--;
             if (outcome == RequestOutcome.Done) { node.Report(step.Shard, "copy-moves", $"reason={step.Reason.ToString().ToLowerInvariant()} to={step.To.Value:x} from={step.From.Value:x} bytes={step.Bytes}"); }
         })
         {
-            Shard = keeper.Shard,
-            Command = HostCommand.Move(new(step.Shard, step.WantedAt, step.To, step.From), isStandby),
+            Shard = mapReplica.Shard,
+            Command = HostCommand.Move(new(step.Shard, step.DesiredAt, step.To, step.From), isStandby),
         });
     }
 
     // Hashes the inputs of a plan other than the map. The load matters only if the planner has a choice of members.
-    private ulong StateOf(ImmutableArray<NodeFacts> facts)
+    private ulong HashInputs(ImmutableArray<NodeFacts> facts)
     {
-        ulong state = 1;
+        ulong hash = 1;
         foreach (NodeFacts member in facts)
         {
-            ulong reported = (member.IsHeard ? 1UL : 0) | (member.IsLost ? 2UL : 0) | ((ulong)member.Mode << 2) | (member.Load is null ? 16UL : 0);
-            state = unchecked((state * 31) + reported);
+            ulong flags = (member.IsReachable ? 1UL : 0) | (member.IsLost ? 2UL : 0) | ((ulong)member.Mode << 2) | (member.Load is null ? 16UL : 0);
+            hash = unchecked((hash * 31) + flags);
             if (!BalancesLeaders || member.Load is not { } load) { continue; }
-            state = unchecked((state * 31) + (load.Pressure > config.Limits.MaxPressure ? 1UL : 0));
-            foreach (HeldShard held in load.Shards)
+            hash = unchecked((hash * 31) + (load.Pressure > config.Limits.MaxPressure ? 1UL : 0));
+            foreach (ReplicaLoad replica in load.Shards)
             {
-                state = unchecked((state * 67) + (held with { RecentRate = 0 }).State);
+                hash = unchecked((hash * 67) + (replica with { RecentRate = 0 }).PackedState);
             }
         }
 
         // A member that lacks a shard that all members should hold gets it once its disk and its load allow that.
         int full = facts.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });
-        bool hasChoice = node.Map.Placements!.IsChosen || node.Map.Placements.DistributesStandby
-            || node.Map.Placements.Serving.All.Any(shard => shard.Wanted.Length < full);
-        return hasChoice ? unchecked((state * 31) + (ulong)_reportedTick) : state;
+        bool hasChoice = node.Map.Placements!.UsesReplicationFactors || node.Map.Placements.DistributesStandby
+            || node.Map.Placements.WithoutStandby.All.Any(shard => shard.Desired.Length < full);
+        return hasChoice ? unchecked((hash * 31) + (ulong)_reportedTick) : hash;
     }
 }

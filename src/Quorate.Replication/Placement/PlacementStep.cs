@@ -30,13 +30,13 @@ public enum PlacementReason
 /// <summary>Adds a replica, removes one, or does both to move it.</summary>
 /// <param name="Reason">The reason for the step.</param>
 /// <param name="Shard">The shard.</param>
-/// <param name="WantedAt">
+/// <param name="DesiredAt">
 /// The version of the shard's placement that was evaluated; see <see cref="PlacementChange.Move"/>.
 /// </param>
 /// <param name="To">The member that gets a replica, or none.</param>
 /// <param name="From">The member that loses its replica, or none.</param>
 /// <param name="Bytes">The size of the replica.</param>
-public readonly record struct PlacementStep(PlacementReason Reason, ShardId Shard, LogIndex WantedAt, NodeId To, NodeId From, long Bytes);
+public readonly record struct PlacementStep(PlacementReason Reason, ShardId Shard, LogIndex DesiredAt, NodeId To, NodeId From, long Bytes);
 
 /// <summary>A shard's leadership goes to another member that holds it. No data moves.</summary>
 /// <param name="Shard">The shard.</param>

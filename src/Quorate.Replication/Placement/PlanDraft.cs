@@ -5,7 +5,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The placement planner's working state: each member's free space and load, as if the steps so far were complete. A
-/// member's load is the sum of the costs of its replicas; see <see cref="UnitsOf"/>.
+/// member's load is the sum of the costs of its replicas; see <see cref="CostOf"/>.
 /// </summary>
 internal sealed class PlanDraft
 {
@@ -13,8 +13,8 @@ internal sealed class PlanDraft
     private readonly KeyspaceList? _keyspaces;
     private readonly SortedDictionary<NodeId, NodeDraft> _nodes = [];
     private readonly Dictionary<ShardId, long> _sizes = [];
-    private readonly Dictionary<ShardId, long> _paces = [];
-    private readonly HashSet<ShardId> _touched = [];
+    private readonly Dictionary<ShardId, long> _writeRates = [];
+    private readonly HashSet<ShardId> _plannedShards = [];
     private readonly HashSet<ShardId> _volumes = [];
     private readonly HashSet<(NodeId, ShardId)> _pinned;
     private readonly Dictionary<string, ZoneRules> _labelZones = new(StringComparer.Ordinal);
@@ -26,29 +26,36 @@ internal sealed class PlanDraft
         _limits = limits;
         _keyspaces = keyspaces;
         foreach (NodeFacts node in nodes) { _nodes.Add(node.Node, new(node)); }
-        foreach (HeldShard held in nodes.SelectMany(static node => node.Load?.Shards ?? []))
+        foreach (ReplicaLoad replica in nodes.SelectMany(static node => node.Load?.Shards ?? []))
         {
-            _sizes[held.Shard] = Math.Max(held.Bytes, _sizes.GetValueOrDefault(held.Shard));
-            _paces[held.Shard] = Math.Max(held.WriteRate, _paces.GetValueOrDefault(held.Shard));
-            if (held.Volume is not null) { _volumes.Add(held.Shard); }
+            _sizes[replica.Shard] = Math.Max(replica.Bytes, _sizes.GetValueOrDefault(replica.Shard));
+            _writeRates[replica.Shard] = Math.Max(replica.WriteRate, _writeRates.GetValueOrDefault(replica.Shard));
+            if (replica.Volume is not null) { _volumes.Add(replica.Shard); }
         }
 
         _pinned =
         [
             .. from node in nodes
-               from held in node.Load?.Shards ?? []
-               where held.IsPinned && node.IsHeard
-               select (node.Node, held.Shard),
+               from replica in node.Load?.Shards ?? []
+               where replica.IsPinned && node.IsReachable
+               select (node.Node, replica.Shard),
         ];
         Shards = [.. table.All];
         foreach (ShardPlacements shard in Shards)
         {
-            foreach (Placement placement in shard.Wanted)
+            foreach (Placement placement in shard.Desired)
             {
                 if (!_nodes.TryGetValue(placement.Node, out NodeDraft? node)) { continue; }
-                if (placement.Part == ReplicaPart.None) { node.Gives(SizeOf(shard)); }
-                else if (!shard.Members.IsEmpty && !shard.Members.Contains(placement)) { node.Gets(SizeOf(shard)); }
-                if (shard.Copies > 0 && placement.Part != ReplicaPart.None) { node.Add(shard.Label, UnitsOf(shard)); }
+                if (placement.Role == ReplicaRole.None) { node.AddOutgoing(SizeOf(shard)); }
+                else if (!shard.Members.IsEmpty && !shard.Members.Contains(placement))
+                {
+                    node.AddIncoming(SizeOf(shard));
+                }
+
+                if (shard.ReplicationFactor > 0 && placement.Role != ReplicaRole.None)
+                {
+                    node.AddCost(shard.Label, CostOf(shard));
+                }
             }
         }
 
@@ -87,16 +94,16 @@ internal sealed class PlanDraft
     public ZoneRules ZonesOf(string label) =>
         label.Length == 0 ? Zones
         : _labelZones.TryGetValue(label, out ZoneRules? known) ? known
-        : _labelZones[label] = ZoneRules.Of([.. Nodes.Where(node => node.Has(label))]);
+        : _labelZones[label] = ZoneRules.Of([.. Nodes.Where(node => node.HasLabel(label))]);
 
     /// <summary>
     /// True if the shard's keyspace is being split into more shards. Optional moves would only delay that.
     /// </summary>
-    public bool IsGrowing(ShardPlacements shard) => _keyspaces?.Find(shard.Shard) is { WantedShards: > 0 };
+    public bool IsGrowing(ShardPlacements shard) => _keyspaces?.Find(shard.Shard) is { TargetShardCount: > 0 };
 
     /// <summary>False if the shard requires a label that the member lacks.</summary>
     public bool HasLabel(NodeId node, ShardPlacements shard) =>
-        shard.Label.Length == 0 || Find(node)?.Has(shard.Label) == true;
+        shard.Label.Length == 0 || Find(node)?.HasLabel(shard.Label) == true;
 
     /// <summary>Returns the facts about a member; null if it has left the cluster.</summary>
     public NodeFacts? Find(NodeId node) => _nodes.GetValueOrDefault(node)?.Facts;
@@ -104,7 +111,7 @@ internal sealed class PlanDraft
     /// <summary>
     /// True if the node is a member, and has not been unreachable for so long that it counts as lost.
     /// </summary>
-    public bool IsThere(NodeId node) => Find(node) is { IsLost: false };
+    public bool IsAlive(NodeId node) => Find(node) is { IsLost: false };
 
     /// <summary>The size of the shard's largest replica.</summary>
     public long SizeOf(ShardPlacements shard) => _sizes.GetValueOrDefault(shard.Shard);
@@ -118,23 +125,23 @@ internal sealed class PlanDraft
     public bool IsPinned(NodeId node, ShardPlacements shard) => _pinned.Contains((node, shard.Shard));
 
     /// <summary>The members that should hold the shard.</summary>
-    public static NodeId[] HoldersOf(ShardPlacements shard) => [.. shard.Wanted.Where(static placement => placement.Part != ReplicaPart.None).Select(static placement => placement.Node)];
+    public static NodeId[] HostsOf(ShardPlacements shard) => [.. shard.Desired.Where(static placement => placement.Role != ReplicaRole.None).Select(static placement => placement.Node)];
 
     /// <summary>True if the shard's reported members are the desired ones, and this plan has no step for it.</summary>
-    public bool IsSettled(ShardPlacements shard) => !_touched.Contains(shard.Shard) && shard.Wanted.SequenceEqual(shard.Members);
+    public bool IsSettled(ShardPlacements shard) => !_plannedShards.Contains(shard.Shard) && shard.Desired.SequenceEqual(shard.Members);
 
     /// <summary>True if a replica may be replaced: the group is settled, or waits only for lost members.</summary>
     public bool IsRepairable(ShardPlacements shard)
     {
-        if (_touched.Contains(shard.Shard) || shard.Members.IsEmpty) { return false; }
-        if (Sites.ApplyTo(shard) && !shard.Members.Any(member => IsThere(member.Node))) { return false; }
+        if (_plannedShards.Contains(shard.Shard) || shard.Members.IsEmpty) { return false; }
+        if (Sites.IsManagedSite(shard) && !shard.Members.Any(member => IsAlive(member.Node))) { return false; }
 
         // The only replica was moving to a member that has since left the cluster.
-        if (shard.Wanted.All(static placement => placement.Part == ReplicaPart.None)) { return true; }
-        Placement[] coming = [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None && !shard.Members.Contains(placement))];
-        return coming.Length > 0
-            ? coming.All(placement => !IsThere(placement.Node))
-            : shard.Wanted.All(placement => placement.Part != ReplicaPart.None || HandsOverFiles(shard, placement));
+        if (shard.Desired.All(static placement => placement.Role == ReplicaRole.None)) { return true; }
+        Placement[] joining = [.. shard.Desired.Where(placement => placement.Role != ReplicaRole.None && !shard.Members.Contains(placement))];
+        return joining.Length > 0
+            ? joining.All(placement => !IsAlive(placement.Node))
+            : shard.Desired.All(placement => placement.Role != ReplicaRole.None || IsDrainingFiles(shard, placement));
     }
 
     /// <summary>Adds a step, unless the plan is full or the source has too many moves in progress.</summary>
@@ -142,21 +149,25 @@ internal sealed class PlanDraft
     public bool TryAdd(PlacementReason reason, ShardPlacements shard, NodeId to, NodeId from)
     {
         long size = SizeOf(shard);
-        NodeDraft? giver = _nodes.GetValueOrDefault(from);
-        if (IsFull || (giver is { Facts.IsLost: false } && !IsFree(giver.Out, giver.BytesOut, size))) { return false; }
-        _steps.Add(new(reason, shard.Shard, shard.WantedAt, to, from, size));
-        _touched.Add(shard.Shard);
-        long units = shard.Copies > 0 ? UnitsOf(shard) : 0;
-        if (giver is not null)
+        NodeDraft? source = _nodes.GetValueOrDefault(from);
+        if (IsFull || (source is { Facts.IsLost: false } && !HasMoveCapacity(source.OutgoingMoves, source.BytesOut, size)))
         {
-            giver.Gives(size);
-            giver.Add(shard.Label, -units);
+            return false;
         }
 
-        if (_nodes.TryGetValue(to, out NodeDraft? taker))
+        _steps.Add(new(reason, shard.Shard, shard.DesiredAt, to, from, size));
+        _plannedShards.Add(shard.Shard);
+        long cost = shard.ReplicationFactor > 0 ? CostOf(shard) : 0;
+        if (source is not null)
         {
-            taker.Gets(size);
-            taker.Add(shard.Label, units);
+            source.AddOutgoing(size);
+            source.AddCost(shard.Label, -cost);
+        }
+
+        if (_nodes.TryGetValue(to, out NodeDraft? target))
+        {
+            target.AddIncoming(size);
+            target.AddCost(shard.Label, cost);
         }
 
         return true;
@@ -173,64 +184,64 @@ internal sealed class PlanDraft
     /// True to accept a member without the shard's label if none with it can take the replica. A member that is only
     /// busy with other transfers can take it.
     /// </param>
-    public NodeId Receiver(ShardPlacements shard, NodeId without, bool isRepair = false, bool mayLackLabel = false)
+    public NodeId ChooseTarget(ShardPlacements shard, NodeId without, bool isRepair = false, bool mayLackLabel = false)
     {
         string label = shard.Label;
         int percent = isRepair ? RepairPercent(shard, label) : _limits.ReceivePercent;
         if (mayLackLabel && label.Length > 0
-            && !_nodes.Values.Any(node => node.Facts.Has(label) && CanHold(node, shard, percent)))
+            && !_nodes.Values.Any(node => node.Facts.HasLabel(label) && CanHost(node, shard, percent)))
         {
             label = "";
             percent = isRepair ? RepairPercent(shard, label) : percent;
         }
 
         ZoneRules zones = ZonesOf(label);
-        NodeId[] neighbors = Sites.Neighbors(shard);
-        NodeId[] holders = [.. HoldersOf(shard).Where(holder => holder != without), .. neighbors];
-        long units = UnitsOf(shard);
-        return _nodes.Values.Where(node => node.Facts.Has(label) && MayGet(node, shard, percent))
-            .OrderBy(node => zones.Excess([.. holders, node.Facts.Node], shard.Copies + neighbors.Length))
-            .ThenBy(node => LoadWith(node.Facts.Node, units, shard.Label))
+        NodeId[] neighbors = Sites.SiblingHosts(shard);
+        NodeId[] hosts = [.. HostsOf(shard).Where(host => host != without), .. neighbors];
+        long cost = CostOf(shard);
+        return _nodes.Values.Where(node => node.Facts.HasLabel(label) && CanReceive(node, shard, percent))
+            .OrderBy(node => zones.Excess([.. hosts, node.Facts.Node], shard.ReplicationFactor + neighbors.Length))
+            .ThenBy(node => LoadWith(node.Facts.Node, cost, shard.Label))
             .ThenByDescending(node => TieBreaker(shard.Shard, node.Facts.Node))
             .Select(static node => node.Facts.Node).FirstOrDefault(NodeId.None);
     }
 
     /// <summary>A member's load from a label's shards plus an added cost, relative to the member's weight.</summary>
-    public Int128 LoadWith(NodeId node, long units, string label) =>
-        (Int128)(_nodes[node].UnitsOf(label) + units) * 1000 / _nodes[node].Facts.Traits.Weight;
+    public Int128 LoadWith(NodeId node, long cost, string label) =>
+        (Int128)(_nodes[node].CostOf(label) + cost) * 1000 / _nodes[node].Facts.Traits.Weight;
 
     /// <summary>True if the node may receive a replica of the shard now.</summary>
-    public bool MayGet(NodeId node, ShardPlacements shard) =>
-        _nodes.TryGetValue(node, out NodeDraft? draft) && MayGet(draft, shard, _limits.ReceivePercent);
+    public bool CanReceive(NodeId node, ShardPlacements shard) =>
+        _nodes.TryGetValue(node, out NodeDraft? draft) && CanReceive(draft, shard, _limits.ReceivePercent);
 
     /// <summary>
     /// Returns each member's share of the shards that have a replication factor, and how far it is above that share.
-    /// Both are in the units of <see cref="UnitsOf"/>, and assume that each shard has its desired number of replicas.
+    /// Both are in the units of <see cref="CostOf"/>, and assume that each shard has its desired number of replicas.
     /// </summary>
     /// <param name="label">
     /// Only the shards that require this label count, and only the members that have it get shares.
     /// </param>
     public SortedDictionary<NodeId, (long Above, long Share)> Shares(string label)
     {
-        NodeDraft[] full = [.. Staying(label)];
-        Int128 weights = full.Aggregate(Int128.Zero, static (sum, node) => sum + node.Facts.Traits.Weight);
-        Int128 units = Shards.Where(shard => shard.Label == label)
-            .Aggregate(Int128.Zero, (sum, shard) => sum + ((Int128)shard.Copies * UnitsOf(shard)));
+        NodeDraft[] members = [.. RemainingMembers(label)];
+        Int128 weights = members.Aggregate(Int128.Zero, static (sum, node) => sum + node.Facts.Traits.Weight);
+        Int128 cost = Shards.Where(shard => shard.Label == label)
+            .Aggregate(Int128.Zero, (sum, shard) => sum + ((Int128)shard.ReplicationFactor * CostOf(shard)));
         var shares = new SortedDictionary<NodeId, (long, long)>();
-        foreach (NodeDraft node in full)
+        foreach (NodeDraft node in members)
         {
-            long share = (long)(units * node.Facts.Traits.Weight / weights);
-            shares.Add(node.Facts.Node, (node.UnitsOf(label) - share, share));
+            long share = (long)(cost * node.Facts.Traits.Weight / weights);
+            shares.Add(node.Facts.Node, (node.CostOf(label) - share, share));
         }
 
         return shares;
     }
 
     /// <summary>The cost of one replica in bytes: its size, a fixed overhead, and its recent writes.</summary>
-    public long UnitsOf(ShardPlacements shard) => SizeOf(shard) + _limits.BytesOfCopy + (_paces.GetValueOrDefault(shard.Shard) * _limits.SecondsOfWrites);
+    public long CostOf(ShardPlacements shard) => SizeOf(shard) + _limits.ReplicaOverheadBytes + (_writeRates.GetValueOrDefault(shard.Shard) * _limits.SecondsOfWrites);
 
     /// <summary>A node's disk usage in percent, including incoming replicas; 0 if it is unknown.</summary>
-    public int PercentOf(NodeId node) => _nodes[node].PercentWith(0);
+    public int DiskPercentOf(NodeId node) => _nodes[node].DiskPercentWith(0);
 
     /// <summary>A deterministic hash of a shard and a node, which breaks ties alike on every member.</summary>
     public static ulong TieBreaker(ShardId shard, NodeId node)
@@ -244,61 +255,63 @@ internal sealed class PlanDraft
         }
     }
 
-    private IEnumerable<NodeDraft> Staying(string label) => _nodes.Values.Where(
-        node => node.Facts is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving } && node.Facts.Has(label));
+    private IEnumerable<NodeDraft> RemainingMembers(string label) => _nodes.Values.Where(
+        node =>
+            node.Facts is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving } && node.Facts.HasLabel(label));
 
     // Volumes can fill disks beyond the usual limit for moves. The member that replaces such a disk must be able to
     // receive all of them, so a repair may use a higher limit.
     private int RepairPercent(ShardPlacements shard, string label) =>
-        IsVolume(shard) && !Staying(label).Any(node =>
-            shard.Wanted.All(placement => placement.Node != node.Facts.Node)
-            && node.PercentWith(SizeOf(shard)) <= _limits.ReceivePercent)
+        IsVolume(shard) && !RemainingMembers(label).Any(node =>
+            shard.Desired.All(placement => placement.Node != node.Facts.Node)
+            && node.DiskPercentWith(SizeOf(shard)) <= _limits.ReceivePercent)
             ? _limits.VolumeRepairPercent
             : _limits.ReceivePercent;
 
-    private bool MayGet(NodeDraft node, ShardPlacements shard, int percent) =>
-        IsFree(node.In, node.BytesIn, SizeOf(shard)) && CanHold(node, shard, percent);
+    private bool CanReceive(NodeDraft node, ShardPlacements shard, int percent) =>
+        HasMoveCapacity(node.IncomingMoves, node.BytesIn, SizeOf(shard)) && CanHost(node, shard, percent);
 
-    private bool CanHold(NodeDraft node, ShardPlacements shard, int percent) =>
-        node.Facts is { IsVoter: true, IsHeard: true, IsLost: false, Mode: MemberMode.Full, Load: { } load } && load.Pressure <= _limits.MaxPressure &&
-        shard.Wanted.All(placement => placement.Node != node.Facts.Node) && Sites.Allow(node.Facts.Node, shard) &&
-        node.PercentWith(SizeOf(shard)) <= percent;
+    private bool CanHost(NodeDraft node, ShardPlacements shard, int percent) =>
+        node.Facts is { IsVoter: true, IsReachable: true, IsLost: false, Mode: MemberMode.Full, Load: { } load } && load.Pressure <= _limits.MaxPressure &&
+        shard.Desired.All(placement => placement.Node != node.Facts.Node) && Sites.AllowsHost(node.Facts.Node, shard) &&
+        node.DiskPercentWith(SizeOf(shard)) <= percent;
 
     // True for a leaving replica of a volume that stays only until its files are copied. That may take long, and must
     // not delay the repair of another replica.
-    private bool HandsOverFiles(ShardPlacements shard, Placement leaving) =>
-        IsVolume(shard) && shard.Members.Contains(leaving with { Part = ReplicaPart.Learner });
+    private bool IsDrainingFiles(ShardPlacements shard, Placement leaving) =>
+        IsVolume(shard) && shard.Members.Contains(leaving with { Role = ReplicaRole.Learner });
 
-    private bool IsFree(int copies, long bytes, long more) => copies == 0 || (copies < _limits.CopiesAtOnce && bytes + more <= _limits.BytesAtOnce);
+    private bool HasMoveCapacity(int moves, long bytes, long addedBytes) => moves == 0 || (moves < _limits.MaxConcurrentMoves && bytes + addedBytes <= _limits.MaxBytesInFlight);
 
     private sealed class NodeDraft(NodeFacts facts)
     {
         // A new replica of a volume reports its full size while it still fetches its files.
         private readonly Int128 _used = facts.Load is not { } reported ? 0 : Int128.Max(
             reported.TotalBytes - reported.FreeBytes,
-            reported.Shards.Aggregate(Int128.Zero, static (sum, held) => held.Volume is null ? sum : sum + held.Bytes));
+            reported.Shards.Aggregate(
+                Int128.Zero, static (sum, replica) => replica.Volume is null ? sum : sum + replica.Bytes));
 
-        private readonly Dictionary<string, long> _units = new(StringComparer.Ordinal); // By the label of the shards.
+        private readonly Dictionary<string, long> _costs = new(StringComparer.Ordinal); // By the label of the shards.
 
         public NodeFacts Facts => facts;
 
-        public int In { get; private set; }
+        public int IncomingMoves { get; private set; }
 
         public long BytesIn { get; private set; }
 
-        public int Out { get; private set; }
+        public int OutgoingMoves { get; private set; }
 
         public long BytesOut { get; private set; }
 
-        public long UnitsOf(string label) => _units.GetValueOrDefault(label);
+        public long CostOf(string label) => _costs.GetValueOrDefault(label);
 
-        public void Add(string label, long units) => _units[label] = UnitsOf(label) + units;
+        public void AddCost(string label, long cost) => _costs[label] = CostOf(label) + cost;
 
-        public void Gets(long bytes) => (In, BytesIn) = (In + 1, BytesIn + bytes);
+        public void AddIncoming(long bytes) => (IncomingMoves, BytesIn) = (IncomingMoves + 1, BytesIn + bytes);
 
-        public void Gives(long bytes) => (Out, BytesOut) = (Out + 1, BytesOut + bytes);
+        public void AddOutgoing(long bytes) => (OutgoingMoves, BytesOut) = (OutgoingMoves + 1, BytesOut + bytes);
 
-        public int PercentWith(long bytes) =>
+        public int DiskPercentWith(long bytes) =>
             facts.Load is { TotalBytes: > 0 } load ? (int)((_used + BytesIn + bytes) * 100 / load.TotalBytes) : 0;
     }
 }

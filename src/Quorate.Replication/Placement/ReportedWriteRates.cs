@@ -8,26 +8,30 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class ReportedWriteRates
 {
-    private const long KeptFor = 600_000; // Milliseconds: twice the smoothing period of WriteRates.
+    private const long RetentionMilliseconds = 600_000; // Milliseconds: twice the smoothing period of WriteRates.
 
     private readonly Dictionary<ShardId, (long Pace, long Until)> _reported = [];
 
     /// <summary>Returns a load report with each write rate raised to the remembered one.</summary>
     /// <param name="load">The report as it was received.</param>
     /// <param name="milliseconds">The time on a monotonic clock.</param>
-    public NodeLoad Kept(NodeLoad load, long milliseconds) => load with { Shards = [.. load.Shards.Select(held => held with { WriteRate = Kept(held, milliseconds) })] };
+    public NodeLoad WithRetainedRate(NodeLoad load, long milliseconds) => load with { Shards = [.. load.Shards.Select(replica => replica with { WriteRate = WithRetainedRate(replica, milliseconds) })] };
 
     /// <summary>Drops the rates that have expired, because their shards may be gone.</summary>
-    public void Forget(long milliseconds)
+    public void RemoveExpired(long milliseconds)
     {
         foreach (ShardId old in _reported.Where(reported => reported.Value.Until <= milliseconds).Select(static reported => reported.Key).ToArray()) { _reported.Remove(old); }
     }
 
-    private long Kept(HeldShard held, long milliseconds)
+    private long WithRetainedRate(ReplicaLoad replica, long milliseconds)
     {
-        (long pace, long until) = _reported.GetValueOrDefault(held.Shard);
-        if (held.WriteRate < pace && milliseconds < until) { return pace; }
-        if (held.WriteRate > 0) { _reported[held.Shard] = (held.WriteRate, milliseconds + KeptFor); }
-        return held.WriteRate;
+        (long rate, long until) = _reported.GetValueOrDefault(replica.Shard);
+        if (replica.WriteRate < rate && milliseconds < until) { return rate; }
+        if (replica.WriteRate > 0)
+        {
+            _reported[replica.Shard] = (replica.WriteRate, milliseconds + RetentionMilliseconds);
+        }
+
+        return replica.WriteRate;
     }
 }

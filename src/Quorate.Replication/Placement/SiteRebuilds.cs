@@ -15,32 +15,32 @@ internal static class SiteRebuilds
     public static PlacementChange.Site? Next(PlacementReport report, Keyspace keyspace)
     {
         SiteCensus census = report.CensusOf(keyspace);
-        if (!census.CanFill) { return null; }
-        foreach (KeyspaceSite site in keyspace.Sites.Where(site => census.IsVacant(site) || IsDrained(site)))
+        if (!census.HasServingSite) { return null; }
+        foreach (KeyspaceSite site in keyspace.Sites.Where(site => census.HasNoMembers(site) || IsDrained(site)))
         {
-            int replicas = report.Table.Find(site.Shard)?.Copies ?? 0;
-            NodeId[] taken = [.. report.Table.OtherSites(keyspace, site.Shard)];
-            bool mayShare = census.IsVacant(site) && census.NeedsVacantSites;
-            ImmutableArray<NodeId> members = SitePlaces.Choose(
-                WithRoom(report, keyspace), [site.Region], replicas, taken, mayShare,
+            int replicas = report.Table.Find(site.Shard)?.ReplicationFactor ?? 0;
+            NodeId[] occupied = [.. report.Table.MembersOfOtherSites(keyspace, site.Shard)];
+            bool mayShare = census.HasNoMembers(site) && census.LacksSitesWithData;
+            ImmutableArray<NodeId> members = SitePlacer.Choose(
+                WithFreeSpace(report, keyspace), [site.Region], replicas, occupied, mayShare,
                 report.Table.LabelOf(keyspace))[0].Members;
-            if (!members.IsEmpty) { return new(site.Shard, IsFilled: false) { Members = members }; }
+            if (!members.IsEmpty) { return new(site.Shard, IsCaughtUp: false) { Members = members }; }
         }
 
         return null;
 
-        bool IsDrained(KeyspaceSite site) => census.HoldersOf(site).ToArray() is [var only]
-            && report.Table.TraitsOf(only).Mode == MemberMode.Leaving && census.CanSpare(site, only);
+        bool IsDrained(KeyspaceSite site) => census.MembersOf(site).ToArray() is [var soleHost]
+            && report.Table.TraitsOf(soleHost).Mode == MemberMode.Leaving && census.CanDeclareLost(site, soleHost);
     }
 
     // The report with only those members whose disks can take a copy of the keyspace.
-    private static PlacementReport WithRoom(PlacementReport report, Keyspace keyspace)
+    private static PlacementReport WithFreeSpace(PlacementReport report, Keyspace keyspace)
     {
-        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report.Held();
-        long bytes = keyspace.Sites.Max(site => held.GetValueOrDefault(site.Shard).Bytes);
-        return report with { Nodes = [.. report.Nodes.Where(HasRoom)] };
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> usage = report.LeadersAndSizes();
+        long bytes = keyspace.Sites.Max(site => usage.GetValueOrDefault(site.Shard).Bytes);
+        return report with { Nodes = [.. report.Nodes.Where(HasFreeSpace)] };
 
-        bool HasRoom(NodeFacts member) => member.Load is { } load
+        bool HasFreeSpace(NodeFacts member) => member.Load is { } load
             && ((Int128)load.TotalBytes - load.FreeBytes + bytes) * 100 / Math.Max(1, load.TotalBytes) is var percent
             && (load.TotalBytes == 0 || percent <= report.Limits.FullPercent);
     }

@@ -12,31 +12,32 @@ namespace Quorate.Replication;
 internal sealed class SiteRules(KeyspaceList keyspaces, PlacementTable table, IEnumerable<PlacementStep> steps)
 {
     /// <summary>True for a site with a replication factor. After an offline restore, a site has none.</summary>
-    public bool ApplyTo(ShardPlacements shard) => shard.Copies > 0 && keyspaces.RoleOf(shard.Shard).IsRedundant;
+    public bool IsManagedSite(
+        ShardPlacements shard) => shard.ReplicationFactor > 0 && keyspaces.RoleOf(shard.Shard).IsRedundant;
 
     /// <summary>False if the shard is a site that the member must not get.</summary>
-    public bool Allow(NodeId member, ShardPlacements shard) => !ApplyTo(shard)
-        || (table.SiteFits(keyspaces, shard.Shard, member)
+    public bool AllowsHost(NodeId member, ShardPlacements shard) => !IsManagedSite(shard)
+        || (table.SiteRulesAllow(keyspaces, shard.Shard, member)
             && !steps.Any(step => step.To == member && Siblings(shard).Any(other => other.Shard == step.Shard)));
 
     /// <summary>True if a site's replica is outside its region, or on a member that another site needs.</summary>
-    public bool IsMisplaced(NodeId holder, ShardPlacements shard) => ApplyTo(shard)
+    public bool IsMisplaced(NodeId host, ShardPlacements shard) => IsManagedSite(shard)
         && (keyspaces.RoleOf(shard.Shard).Region is { Length: > 0 } region
-            ? !table.RegionAdmits(region, holder)
-            : Siblings(shard).Any(other => HoldersAfterSteps(other).SequenceEqual([holder])));
+            ? !table.RegionAdmits(region, host)
+            : Siblings(shard).Any(other => HostsAfterSteps(other).SequenceEqual([host])));
 
     /// <summary>For a site without a region, the members of the other sites, whose zones it should avoid.</summary>
-    public NodeId[] Neighbors(ShardPlacements shard) =>
+    public NodeId[] SiblingHosts(ShardPlacements shard) =>
         keyspaces.RoleOf(shard.Shard) is { IsRedundant: true, Region: null or "" }
-            ? [.. Siblings(shard).SelectMany(HoldersAfterSteps)]
+            ? [.. Siblings(shard).SelectMany(HostsAfterSteps)]
             : [];
 
     private IEnumerable<ShardPlacements> Siblings(ShardPlacements shard) => keyspaces.Find(shard.Shard)!.RedundantShards
         .Where(other => other != shard.Shard).Select(table.Find).OfType<ShardPlacements>();
 
-    private IEnumerable<NodeId> HoldersAfterSteps(ShardPlacements shard)
+    private IEnumerable<NodeId> HostsAfterSteps(ShardPlacements shard)
     {
-        PlacementStep step = steps.FirstOrDefault(one => one.Shard == shard.Shard);
-        return PlanDraft.HoldersOf(shard).Append(step.To).Except([step.From, NodeId.None]);
+        PlacementStep step = steps.FirstOrDefault(planned => planned.Shard == shard.Shard);
+        return PlanDraft.HostsOf(shard).Append(step.To).Except([step.From, NodeId.None]);
     }
 }

@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// <param name="slots">
 /// The shard's hash slots. Rows of other slots, such as those left over from a split, are ignored.
 /// </param>
-/// <param name="firstRow">The <see cref="ISplitMachine.RowsOf"/> of any slot.</param>
+/// <param name="firstRow">The <see cref="ISplitMachine.SlotStartKey"/> of any slot.</param>
 internal sealed class SlotWeights(SlotRange slots, ReadOnlyMemory<byte> firstRow)
 {
     private const int MinSideDivisor = 8; // The smaller side of a split must exceed an eighth of the threshold.
@@ -24,8 +24,8 @@ internal sealed class SlotWeights(SlotRange slots, ReadOnlyMemory<byte> firstRow
     public void Add(ReadOnlySpan<byte> row, long bytes)
     {
         if (row.Length < _prefix.Length + sizeof(ushort) || !row.StartsWith(_prefix)) { return; }
-        int at = BinaryPrimitives.ReadUInt16BigEndian(row[_prefix.Length..]) - slots.First;
-        if (at >= 0 && at < _bytes.Length) { _bytes[at] += bytes; }
+        int offset = BinaryPrimitives.ReadUInt16BigEndian(row[_prefix.Length..]) - slots.First;
+        if (offset >= 0 && offset < _bytes.Length) { _bytes[offset] += bytes; }
     }
 
     /// <summary>

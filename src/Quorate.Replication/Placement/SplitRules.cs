@@ -26,23 +26,23 @@ public static class SplitRules
 
     /// <summary>Returns the split to begin, or null. Size goes before load, and larger amounts go first.</summary>
     /// <param name="report">The map and the members.</param>
-    /// <param name="resting">The shards whose split was requested a moment ago.</param>
-    public static SplitProposal? Next(PlacementReport report, IReadOnlySet<ShardId> resting)
+    /// <param name="coolingDown">The shards whose split was requested a moment ago.</param>
+    public static SplitProposal? Next(PlacementReport report, IReadOnlySet<ShardId> coolingDown)
     {
         ArgumentNullException.ThrowIfNull(report);
         SplitProposal[] proposed =
         [
-            .. report.Nodes.Where(static member => member.IsHeard)
+            .. report.Nodes.Where(static member => member.IsReachable)
                 .SelectMany(static member => member.Load?.Splits ?? [])
-                .Where(split => !resting.Contains(split.Shard) && IsWanted(split, report))
+                .Where(split => !coolingDown.Contains(split.Shard) && IsStillNeeded(split, report))
                 .OrderBy(static split => split.Reason).ThenByDescending(static split => split.Amount),
         ];
         if (proposed.Length == 0 || report.Keyspaces.ShardCount >= MaxClusterShards) { return null; }
-        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report.Held();
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> usage = report.LeadersAndSizes();
 
         // A member holds a shard whose id the map has not assigned, because a forced recovery lost the newest entries
         // of the map. A new shard would reuse that id and replace the data.
-        if (held.Any(shard => shard.Key.Value >= report.Keyspaces.Next.Value)) { return null; }
+        if (usage.Any(shard => shard.Key.Value >= report.Keyspaces.Next.Value)) { return null; }
         Dictionary<NodeId, NodeFacts> members = report.Nodes.ToDictionary(static member => member.Node);
         HashSet<ShardId> unavailable =
             [.. report.Groups().Where(static group => group.IsUnavailable).Select(static group => group.Shard.Shard)];
@@ -53,18 +53,19 @@ public static class SplitRules
         {
             Keyspace keyspace = report.Keyspaces.Find(split.Shard)!;
             long bytes = BytesOf(split.Shard);
-            return report.Table.Find(split.Shard) is { } placed && placed.Wanted.SequenceEqual(placed.Members)
-                && placed.Wanted.All(replica => CanSplit(members.GetValueOrDefault(replica.Node), bytes))
+            return report.Table.Find(split.Shard) is { } placed && placed.Desired.SequenceEqual(placed.Members)
+                && placed.Desired.All(replica => CanSplit(members.GetValueOrDefault(replica.Node), bytes))
                 && !keyspace.Shards.Any(unavailable.Contains)
                 && (keyspace.QuotaBytes == 0 || keyspace.Shards.Sum(BytesOf) + bytes < keyspace.QuotaBytes);
         }
 
-        long BytesOf(ShardId shard) => held.GetValueOrDefault(shard).Bytes;
+        long BytesOf(ShardId shard) => usage.GetValueOrDefault(shard).Bytes;
     }
 
-    private static bool IsWanted(SplitProposal split, PlacementReport report)
+    private static bool IsStillNeeded(SplitProposal split, PlacementReport report)
     {
-        if (report.Keyspaces.Find(split.Shard) is not { IsRestoring: false, Splitting: null, WantedShards: 0 } keyspace)
+        if (report.Keyspaces.Find(
+            split.Shard) is not { IsRestoring: false, ActiveSplit: null, TargetShardCount: 0 } keyspace)
         {
             return false;
         }
@@ -79,6 +80,6 @@ public static class SplitRules
 
     // A split completes only when every voter has created its replica of the new shard.
     private static bool CanSplit(NodeFacts? member, long bytes) =>
-        member is { IsHeard: true, Mode: MemberMode.Full, Load: { Pressure: < PlacementPlan.Refuses } load }
+        member is { IsReachable: true, Mode: MemberMode.Full, Load: { Pressure: < PlacementPlan.RefusalPressure } load }
         && load.Shards.Length < MaxReplicasPerMember && (load.TotalBytes == 0 || load.FreeBytes / 2 >= bytes);
 }

@@ -7,16 +7,16 @@ namespace Quorate.Replication;
 /// Chooses the initial voters of a volume, a shard that stores object data as files (chunks) outside its log. See
 /// Volumes.md.
 /// </summary>
-public static class VolumePlaces
+public static class VolumePlacer
 {
     /// <summary>
     /// The number of erasure-coded fragments of one chunk that these members can hold within the limit per zone.
     /// </summary>
     public static int Capacity(IEnumerable<NodeFacts> members, ErasureScheme code)
     {
-        NodeFacts[] staying = Staying(members);
-        int limit = ZoneLimit(staying, code);
-        return staying.CountBy(static member => member.Traits.Zone).Sum(zone => Math.Min(zone.Value, limit));
+        NodeFacts[] eligible = RemainingMembers(members);
+        int limit = ZoneLimit(eligible, code);
+        return eligible.CountBy(static member => member.Traits.Zone).Sum(zone => Math.Min(zone.Value, limit));
     }
 
     /// <summary>
@@ -26,46 +26,47 @@ public static class VolumePlaces
     /// <returns>Done; NoLeader if too few members are reachable; NoSpace if too few have room.</returns>
     internal static RequestOutcome Choose(
         PlacementReport report, Keyspace keyspace, ShardId volume, ErasureScheme code,
-        out ImmutableArray<NodeId> places)
+        out ImmutableArray<NodeId> nodes)
     {
-        NodeFacts[] staying = Staying(report.Nodes);
-        int copies = code.IsNone
-            ? Math.Min(staying.Length, report.Table.VolumeReplicas(keyspace, staying.Length))
+        NodeFacts[] eligible = RemainingMembers(report.Nodes);
+        int replicas = code.IsNone
+            ? Math.Min(eligible.Length, report.Table.VolumeReplicas(keyspace, eligible.Length))
             : code.Fragments;
 
         // Members without the keyspace's label get a replica only if too few with it are left.
         string label = report.Table.LabelOf(keyspace);
-        NodeFacts[] labeled = [.. staying.Where(member => member.Has(label) && !member.IsLost)];
-        bool isTied = label.Length > 0 && Capacity(labeled, code) >= copies;
-        if (isTied) { staying = labeled; }
-        int limit = ZoneLimit(staying, code);
+        NodeFacts[] labeled = [.. eligible.Where(member => member.HasLabel(label) && !member.IsLost)];
+        bool requiresLabel = label.Length > 0 && Capacity(labeled, code) >= replicas;
+        if (requiresLabel) { eligible = labeled; }
+        int limit = ZoneLimit(eligible, code);
         var draft = new PlanDraft(report.Table, report.Nodes, report.Limits);
-        ZoneRules zones = isTied ? draft.ZonesOf(label) : draft.Zones;
+        ZoneRules zones = requiresLabel ? draft.ZonesOf(label) : draft.Zones;
         var chosen = new List<NodeFacts>();
-        while (chosen.Count < copies && Best() is { } next) { chosen.Add(next); }
-        places = [.. chosen.Select(static member => member.Node).Order()];
-        int needed = code.IsNone ? (copies / 2) + 1 : copies;
-        return chosen.Count(TakesWrites) >= needed ? RequestOutcome.Done
-            : chosen.Count(static member => member.IsHeard) >= needed ? RequestOutcome.NoSpace
+        while (chosen.Count < replicas && BestCandidate() is { } next) { chosen.Add(next); }
+        nodes = [.. chosen.Select(static member => member.Node).Order()];
+        int needed = code.IsNone ? (replicas / 2) + 1 : replicas;
+        return chosen.Count(AcceptsWrites) >= needed ? RequestOutcome.Done
+            : chosen.Count(static member => member.IsReachable) >= needed ? RequestOutcome.NoSpace
             : RequestOutcome.NoLeader;
 
-        NodeFacts? Best() => staying
+        NodeFacts? BestCandidate() => eligible
             .Where(member => chosen.TrueForAll(other => other.Node != member.Node))
             .Where(member => chosen.Count(other => other.Traits.Zone == member.Traits.Zone) < limit)
-            .OrderByDescending(static member => (TakesWrites(member), member.IsHeard, member.Mode == MemberMode.Full))
-            .ThenByDescending(member => member.Has(label))
-            .ThenBy(member => zones.Excess([.. chosen.Select(static other => other.Node), member.Node], copies))
-            .ThenBy(member => Math.Max(draft.PercentOf(member.Node), report.Limits.ReceivePercent))
-            .ThenBy(member => draft.LoadWith(member.Node, report.Limits.BytesOfCopy, label))
+            .OrderByDescending(
+                static member => (AcceptsWrites(member), member.IsReachable, member.Mode == MemberMode.Full))
+            .ThenByDescending(member => member.HasLabel(label))
+            .ThenBy(member => zones.Excess([.. chosen.Select(static other => other.Node), member.Node], replicas))
+            .ThenBy(member => Math.Max(draft.DiskPercentOf(member.Node), report.Limits.ReceivePercent))
+            .ThenBy(member => draft.LoadWith(member.Node, report.Limits.ReplicaOverheadBytes, label))
             .ThenByDescending(member => PlanDraft.TieBreaker(volume, member.Node))
             .FirstOrDefault();
     }
 
-    private static NodeFacts[] Staying(IEnumerable<NodeFacts> members) =>
+    private static NodeFacts[] RemainingMembers(IEnumerable<NodeFacts> members) =>
         [.. members.Where(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving })];
 
-    private static bool TakesWrites(NodeFacts member) =>
-        member is { IsHeard: true, Load: null or { Pressure: < PlacementPlan.Refuses } };
+    private static bool AcceptsWrites(NodeFacts member) =>
+        member is { IsReachable: true, Load: null or { Pressure: < PlacementPlan.RefusalPressure } };
 
     // The loss of one zone must not cost more fragments than the code can replace.
     private static int ZoneLimit(NodeFacts[] members, ErasureScheme code) =>

@@ -13,48 +13,48 @@ internal sealed class WriteRates
     public const long MaxRate = 1L << 40;
 
     private const long MinRate = 4096; // A lower rate is reported as 0.
-    private const long SmoothedOver = 300; // Seconds.
+    private const long SmoothingSeconds = 300; // Seconds.
     private const long RecentMilliseconds = 20_000;
 
-    private readonly Dictionary<ShardId, (long Written, long Milliseconds, long Pace, long Reported)> _known = [];
+    private readonly Dictionary<ShardId, (long Written, long Milliseconds, long Pace, long Reported)> _samples = [];
     private readonly Dictionary<ShardId, long> _recent = [];
 
     /// <summary>
     /// The write rate as of the last sample. It is not rounded, and follows the load within a minute.
     /// </summary>
-    public long RecentOf(ShardId shard) => _recent.GetValueOrDefault(shard);
+    public long RecentRateOf(ShardId shard) => _recent.GetValueOrDefault(shard);
 
     /// <summary>Records a sample, and returns the rate to report.</summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="written">Bytes of entries that its replica has applied since it was opened.</param>
+    /// <param name="appliedBytes">Bytes of entries that its replica has applied since it was opened.</param>
     /// <param name="milliseconds">The time on a monotonic clock.</param>
-    public long Of(ShardId shard, long written, long milliseconds)
+    public long Update(ShardId shard, long appliedBytes, long milliseconds)
     {
-        (long before, long since, long pace, long reported) = _known.GetValueOrDefault(shard, (written, milliseconds, 0, 0));
-        long passed = milliseconds - since;
-        if (passed > 0)
+        (long before, long since, long rate, long reported) = _samples.GetValueOrDefault(shard, (appliedBytes, milliseconds, 0, 0));
+        long elapsed = milliseconds - since;
+        if (elapsed > 0)
         {
             // The counter falls if another replica has replaced the sampled one.
-            long now = (long)Int128.Min((Int128)Math.Max(0, written - before) * 1000 / passed, MaxRate);
-            pace += (long)((Int128)(now - pace) * passed / (passed + (SmoothedOver * 1000)));
-            long recent = RecentOf(shard);
-            _recent[shard] = recent + (long)((Int128)(now - recent) * passed / (passed + RecentMilliseconds));
+            long currentRate = (long)Int128.Min((Int128)Math.Max(0, appliedBytes - before) * 1000 / elapsed, MaxRate);
+            rate += (long)((Int128)(currentRate - rate) * elapsed / (elapsed + (SmoothingSeconds * 1000)));
+            long recent = RecentRateOf(shard);
+            _recent[shard] = recent + (long)((Int128)(currentRate - recent) * elapsed / (elapsed + RecentMilliseconds));
         }
 
         // Hysteresis keeps a rate near a power of two from flapping.
-        if (4 * pace < 3 * reported) { reported = 0; }
-        if (pace >= Math.Max(3 * reported, MinRate)) { reported = 1L << BitOperations.Log2((ulong)pace); }
-        _known[shard] = (written, milliseconds, pace, reported);
+        if (4 * rate < 3 * reported) { reported = 0; }
+        if (rate >= Math.Max(3 * reported, MinRate)) { reported = 1L << BitOperations.Log2((ulong)rate); }
+        _samples[shard] = (appliedBytes, milliseconds, rate, reported);
         return reported;
     }
 
     /// <summary>Drops the samples of all shards except these.</summary>
-    public void Keep(IReadOnlySet<ShardId> shards)
+    public void RetainOnly(IReadOnlySet<ShardId> shards)
     {
-        foreach (ShardId gone in _known.Keys.Where(shard => !shards.Contains(shard)).ToArray())
+        foreach (ShardId removed in _samples.Keys.Where(shard => !shards.Contains(shard)).ToArray())
         {
-            _known.Remove(gone);
-            _recent.Remove(gone);
+            _samples.Remove(removed);
+            _recent.Remove(removed);
         }
     }
 }

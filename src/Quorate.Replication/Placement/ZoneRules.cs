@@ -45,21 +45,21 @@ internal sealed class ZoneRules
     /// <summary>
     /// Returns the score of the members that host a shard, which is 0 if no zone has too many. Outer levels weigh more.
     /// </summary>
-    public int Excess(IReadOnlyCollection<NodeId> holders, int copies)
+    public int Excess(IReadOnlyCollection<NodeId> hosts, int replicas)
     {
         int excess = 0;
         for (int level = 0; level < _counts.Length; level++)
         {
-            int quota = (copies + _counts[level] - 1) / Math.Max(1, _counts[level]);
+            int quota = (replicas + _counts[level] - 1) / Math.Max(1, _counts[level]);
             int tooMany = 0;
-            foreach (NodeId holder in holders)
+            foreach (NodeId host in hosts)
             {
                 // Each holder beyond its zone's quota counts as one excess replica.
-                if (!_zones.TryGetValue(holder, out int[]? zones)) { continue; }
+                if (!_zones.TryGetValue(host, out int[]? zones)) { continue; }
                 int before = 0;
-                foreach (NodeId other in holders)
+                foreach (NodeId other in hosts)
                 {
-                    if (other == holder) { break; }
+                    if (other == host) { break; }
                     if (_zones.TryGetValue(other, out int[]? others) && others[level] == zones[level]) { before++; }
                 }
 

@@ -12,28 +12,29 @@ namespace Quorate.Replication;
 /// <param name="window">The number of entries for which a duplicate is detected.</param>
 internal sealed class AppliedCommands(int window)
 {
-    private const int ExcessDivisor = 8; // Old records are deleted in batches of this part of the window.
+    private const int DeletionBatchDivisor = 8; // Old records are deleted in batches of this part of the window.
 
     private readonly SessionTable _sessions = new();
     private readonly ByteWriter _record = new();
     private uint _recordCount;
-    private LogIndex _lastRecord; // Invariant: it rises, because each entry is applied once and in order.
-    private LogIndex _firstRecord; // The records before it are deleted.
+    private LogIndex _lastRecordIndex; // Invariant: it rises, because each entry is applied once and in order.
+    private LogIndex _firstRecordIndex; // The records before it are deleted.
 
     /// <summary>The number of <see cref="StorageEngine.Writes"/> that these records account for.</summary>
-    public ulong Writes { get; private set; }
+    public ulong EngineWrites { get; private set; }
 
     /// <summary>Reads the stored reply of an applied command; null if the record or the reply was not kept.</summary>
     public static byte[]? FindReply(StorageEngine engine, ulong session, ulong sequence, LogIndex firstIndex)
     {
         Span<byte> from = stackalloc byte[16];
         using ICursor cursor = engine.OpenCursor(HostRecords.AppliedKey(firstIndex, from), HostRecords.AppliedUpper);
-        for (bool more = cursor.SeekFirst(); more; more = cursor.Next())
+        for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
         {
             var record = new AppliedRecord(cursor.Value);
-            while (record.TryNext(out ulong owner, out ulong number, out bool hasReply, out ReadOnlySpan<byte> reply))
+            while (record.TryNext(
+                out ulong recordSession, out ulong recordSequence, out bool hasReply, out ReadOnlySpan<byte> reply))
             {
-                if (owner != session || number != sequence) { continue; }
+                if (recordSession != session || recordSequence != sequence) { continue; }
                 Probes.ReplyFromRecord.Hit();
                 return hasReply ? reply.ToArray() : null;
             }
@@ -55,22 +56,25 @@ internal sealed class AppliedCommands(int window)
     public void Load(StorageEngine engine, string directory, ReplicaClock clock)
     {
         _sessions.Clear();
-        _firstRecord = default;
+        _firstRecordIndex = default;
         clock.Set(0);
         using ICursor cursor = engine.OpenCursor(HostRecords.AppliedLower, HostRecords.AppliedUpper);
-        for (bool more = cursor.SeekFirst(); more; more = cursor.Next())
+        for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next())
         {
             LogIndex index = HostRecords.AppliedIndexOf(cursor.Key);
-            if (_firstRecord == LogIndex.Zero) { _firstRecord = index; }
+            if (_firstRecordIndex == LogIndex.Zero) { _firstRecordIndex = index; }
             var record = new AppliedRecord(cursor.Value);
-            clock.NoteStamp(record.Stamp);
+            clock.ObserveStamp(record.Stamp);
             while (record.TryNext(out ulong session, out ulong sequence, out _, out _))
             {
                 _sessions.Add(session, sequence, index);
             }
 
-            if (record.End(out bool isWhole) is { } time) { clock.Set(time); }
-            if (!isWhole) { throw new CorruptFileException(directory, 0, $"the record of entry {index} is malformed"); }
+            if (record.ReadClock(out bool isWellFormed) is { } time) { clock.Set(time); }
+            if (!isWellFormed)
+            {
+                throw new CorruptFileException(directory, 0, $"the record of entry {index} is malformed");
+            }
         }
     }
 
@@ -92,39 +96,39 @@ internal sealed class AppliedCommands(int window)
         _sessions.Add(session, sequence, index);
         _record.U64(session);
         _record.VarUInt(sequence);
-        bool isKept = reply.Length <= CommittedCommand.ShortReplyBytes && (isAwaited || reply.Length > 0);
-        _record.VarUInt(isKept ? (ulong)reply.Length + 1 : 0);
-        if (isKept) { _record.Raw(reply); }
+        bool storesReply = reply.Length <= CommittedCommand.ShortReplyBytes && (isAwaited || reply.Length > 0);
+        _record.VarUInt(storesReply ? (ulong)reply.Length + 1 : 0);
+        if (storesReply) { _record.Raw(reply); }
         _recordCount++;
     }
 
     /// <summary>Writes the record to the store, together with the shard's clock.</summary>
     public void EndRecord(StorageEngine engine, LogIndex index, long clock)
     {
-        Invariant.Holds(index > _lastRecord, $"entry {index} is applied after {_lastRecord}");
-        _lastRecord = index;
+        Invariant.Holds(index > _lastRecordIndex, $"entry {index} is applied after {_lastRecordIndex}");
+        _lastRecordIndex = index;
         BinaryPrimitives.WriteUInt32LittleEndian(_record.Patch(8, 4), _recordCount);
         _record.VarUInt((ulong)clock);
         Span<byte> key = stackalloc byte[16];
         ulong before = engine.Writes;
         engine.Put(HostRecords.AppliedKey(index, key), _record.Written);
-        if (index - _firstRecord >= window + (window / ExcessDivisor))
+        if (index - _firstRecordIndex >= window + (window / DeletionBatchDivisor))
         {
-            ForgetRecords(engine, new(index.Value - (ulong)window), key);
+            DeleteRecordsBefore(engine, new(index.Value - (ulong)window), key);
         }
 
-        Writes += engine.Writes - before;
+        EngineWrites += engine.Writes - before;
     }
 
     /// <summary>Releases the buffer if it is larger than the given size.</summary>
-    public void Rest(int keptBytes) => _record.Clear(keptBytes);
+    public void TrimBuffer(int maxRetainedBytes) => _record.Clear(maxRetainedBytes);
 
     // One range deletion is one record in the store. A deletion of each record would double the cost of an entry.
-    private void ForgetRecords(StorageEngine engine, LogIndex before, Span<byte> key)
+    private void DeleteRecordsBefore(StorageEngine engine, LogIndex before, Span<byte> key)
     {
         Span<byte> first = stackalloc byte[key.Length];
-        engine.DeleteRange(HostRecords.AppliedKey(_firstRecord, first), HostRecords.AppliedKey(before, key));
-        _sessions.ForgetThrough(before);
-        _firstRecord = before;
+        engine.DeleteRange(HostRecords.AppliedKey(_firstRecordIndex, first), HostRecords.AppliedKey(before, key));
+        _sessions.PruneThrough(before);
+        _firstRecordIndex = before;
     }
 }

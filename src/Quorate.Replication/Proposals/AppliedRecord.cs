@@ -10,14 +10,14 @@ namespace Quorate.Replication;
 internal ref struct AppliedRecord
 {
     private ByteReader _reader;
-    private uint _left;
+    private uint _remainingCommands;
 
     /// <summary>Reads the header of a record.</summary>
     public AppliedRecord(ReadOnlySpan<byte> record)
     {
         _reader = new ByteReader(record);
         Stamp = new(_reader.U64());
-        _left = _reader.U32();
+        _remainingCommands = _reader.U32();
     }
 
     /// <summary>The entry's timestamp.</summary>
@@ -28,8 +28,8 @@ internal ref struct AppliedRecord
     {
         (session, sequence, hasReply) = (0, 0, false);
         reply = default;
-        if (_left == 0 || _reader.Failed) { return false; }
-        _left--;
+        if (_remainingCommands == 0 || _reader.Failed) { return false; }
+        _remainingCommands--;
         session = _reader.U64();
         sequence = _reader.VarUInt();
         ulong length = _reader.VarUInt();
@@ -39,16 +39,16 @@ internal ref struct AppliedRecord
     }
 
     /// <summary>Reads the shard's clock after the last command; null if the record has none.</summary>
-    /// <param name="isWhole">False if the record is malformed.</param>
-    public long? End(out bool isWhole)
+    /// <param name="isWellFormed">False if the record is malformed.</param>
+    public long? ReadClock(out bool isWellFormed)
     {
         long? clock = _reader.Remaining > 0 ? (long)_reader.VarUInt() : null;
-        isWhole = _reader.AtEnd;
+        isWellFormed = _reader.AtEnd;
         return clock;
     }
 
     /// <summary>Encodes the record of an entry without commands.</summary>
-    public static byte[] OfClock(long clock, HybridTime stamp = default)
+    public static byte[] EncodeEmpty(long clock, HybridTime stamp = default)
     {
         var record = new ByteWriter(32);
         record.U64(stamp.Value);

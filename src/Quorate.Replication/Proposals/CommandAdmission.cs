@@ -11,13 +11,13 @@ namespace Quorate.Replication;
 internal sealed class CommandAdmission
 {
     /// <summary>Larger commands are admitted one at a time, because a leader holds many copies of each.</summary>
-    public const int HugeBytes = 16 * 1024 * 1024;
+    public const int HugeCommandBytes = 16 * 1024 * 1024;
 
     private readonly ShardLoop _loop;
     private readonly Replica _replica;
     private readonly IStateMachine _machine;
     private readonly ProposalQueue _proposals;
-    private readonly LeaderQueue _queue;
+    private readonly LeaderQueue _leaderQueue;
     private readonly WriteThrottle _throttle;
     private readonly HeldRequests _held;
 
@@ -26,8 +26,8 @@ internal sealed class CommandAdmission
         WriteThrottle throttle)
     {
         (_loop, _replica, _machine) = (loop, replica, machine);
-        (_proposals, _queue, _throttle) = (proposals, queue, throttle);
-        _held = new(Refusal, proposals.Add);
+        (_proposals, _leaderQueue, _throttle) = (proposals, queue, throttle);
+        _held = new(GetRejection, proposals.Add);
     }
 
     /// <summary>True if no request waits for admission.</summary>
@@ -38,39 +38,39 @@ internal sealed class CommandAdmission
     /// The shard's clock must then stop, or leases would expire that clients tried to renew. Large commands are not
     /// counted, because none of them extends a deadline.
     /// </summary>
-    public bool HasNoRoom =>
+    public bool IsSaturated =>
         _proposals.Bytes - _proposals.LargeBytes > Config.MaxWaitingBytes ||
-        _queue.Bytes - _queue.LargeBytes > Config.MaxWaitingBytes;
+        _leaderQueue.Bytes - _leaderQueue.LargeBytes > Config.MaxWaitingBytes;
 
     private NodeConfig Config => _loop.Config;
 
-    private bool LacksSpace =>
+    private bool IsDiskFull =>
         _loop.View.DiskNearlyFull && !(_replica.Shard == ShardId.First && Config.HasSpaceForDefault());
 
     // On a full disk the engine may stay behind until a deletion frees space, so commands that free space are limited
     // by memtable memory, not by write pressure.
-    private bool MayDelete =>
+    private bool HasMemoryForDeletions =>
         _replica.Engine.UnflushedBytes < (Config.Engine.MaxWaitingMemTables + 2L) * Config.Engine.MemTableBytes;
 
     /// <summary>Admits, holds or refuses a client's command. It is completed by its deadline at the latest.</summary>
     public void Propose(ProposeRequest request)
     {
-        bool isBehindOthers = request.Order is { IsBroken: true } or { Held.Count: > 0 };
-        RequestOutcome? refusal = isBehindOthers ? RequestOutcome.TooBusy : Refusal(request);
+        bool isBlockedByPredecessor = request.Order is { IsBroken: true } or { AwaitingAdmission.Count: > 0 };
+        RequestOutcome? rejection = isBlockedByPredecessor ? RequestOutcome.TooBusy : GetRejection(request);
         if (_loop.Quota.Refuses(_replica, request, _proposals.Bytes + _held.Bytes))
         {
-            refusal = RequestOutcome.OverQuota;
+            rejection = RequestOutcome.OverQuota;
         }
 
-        if (refusal is null && _replica.Buggify("too-busy")) { refusal = RequestOutcome.TooBusy; }
-        if (refusal is not { } outcome)
+        if (rejection is null && _replica.Buggify("too-busy")) { rejection = RequestOutcome.TooBusy; }
+        if (rejection is not { } outcome)
         {
             _proposals.Add(request);
         }
         else if (outcome == RequestOutcome.TooBusy && request.Order is { IsBroken: false } order
             && _held.Bytes < Config.MaxWaitingBytes)
         {
-            Probes.Held.Hit();
+            Probes.AwaitsAdmission.Hit();
             request.DeadlineTick = _replica.RequestTick + Config.RequestTicks;
             _held.Add(order, request);
             _replica.MarkDirty();
@@ -78,28 +78,29 @@ internal sealed class CommandAdmission
         else
         {
             if (outcome == RequestOutcome.TooBusy) { Probes.TooBusy.Hit(); }
-            if (outcome == RequestOutcome.NoSpace) { _loop.RefusedForSpace(); }
+            if (outcome == RequestOutcome.NoSpace) { _loop.RecordNoSpaceRejection(); }
             request.Reject(outcome);
         }
     }
 
     /// <summary>Admits or refuses a batch of forwarded commands that includes ordered ones.</summary>
-    public void Forwarded(NodeId origin, ForwardHeader header, List<QueuedCommand> commands)
+    public void AdmitForwarded(NodeId origin, ForwardHeader header, List<QueuedCommand> commands)
     {
-        _queue.DropGivenUp(header.Session, header.GivenUp);
-        Forwarded(origin, commands, isOfOtherTerm: header.Term != _replica.Term);
+        _leaderQueue.DropExpired(header.Session, header.GivenUp);
+        AdmitForwarded(origin, commands, isTermMismatch: header.Term != _replica.Term);
     }
 
     /// <summary>Admits or refuses commands that another member forwards to this one as the leader.</summary>
-    public void Forwarded(NodeId origin, List<QueuedCommand> commands, bool isOfOtherTerm)
+    public void AdmitForwarded(NodeId origin, List<QueuedCommand> commands, bool isTermMismatch)
     {
         foreach (QueuedCommand command in commands)
         {
-            bool isRefused = Refusal(command.Command, _queue.Bytes, _queue.LargeBytes, more: 0) is not null ||
+            bool isRefused = GetRejection(
+                command.Command, _leaderQueue.Bytes, _leaderQueue.LargeBytes, addedBytes: 0) is not null ||
                 _replica.Buggify("refuse-forwarded");
-            if (isRefused || isOfOtherTerm || !_queue.TryAddForwarded(command, origin))
+            if (isRefused || isTermMismatch || !_leaderQueue.TryAddForwarded(command, origin))
             {
-                _queue.Refuse(origin, command.Sequence);
+                _leaderQueue.Refuse(origin, command.Sequence);
             }
         }
 
@@ -112,34 +113,43 @@ internal sealed class CommandAdmission
     /// <summary>Admits all held requests, so that closing the replica completes them with the pending ones.</summary>
     public void AdmitAllHeld() => _held.AdmitAll();
 
-    private RequestOutcome? Refusal(ProposeRequest request) => Refusal(
-        request.Command, _proposals.Bytes, Math.Max(_proposals.LargeBytes, _queue.LargeBytes), request.Command.Length);
+    private RequestOutcome? GetRejection(ProposeRequest request) => GetRejection(
+        request.Command, _proposals.Bytes, Math.Max(_proposals.LargeBytes, _leaderQueue.LargeBytes),
+        request.Command.Length);
 
     // Returns the reason to refuse a command, or null. The state machine classifies the command only during a shortage.
-    private RequestOutcome? Refusal(ReadOnlyMemory<byte> command, long waiting, long large, int more)
+    private RequestOutcome? GetRejection(
+        ReadOnlyMemory<byte> command, long queuedBytes, long queuedLargeBytes, int addedBytes)
     {
-        bool isBusy = IsTooMuch(waiting, large, more, command.Length) || _replica.Pressure >= 1000;
-        bool lacksSpace = LacksSpace;
-        if (!isBusy && !lacksSpace) { return null; }
+        bool isBusy =
+            ExceedsQueueLimits(queuedBytes, queuedLargeBytes, addedBytes, command.Length) || _replica.Pressure >= 1000;
+        bool isDiskFull = IsDiskFull;
+        if (!isBusy && !isDiskFull) { return null; }
 
         // Host commands free space: they move replicas off full disks, and trim shards after a split.
         CommandUrgency urgency = RestoreStep.IsWrite(command.Span) ? CommandUrgency.Ordinary
-            : HostCommand.Is(command.Span) ? CommandUrgency.FreesSpace
+            : HostCommand.IsHostCommand(command.Span) ? CommandUrgency.FreesSpace
             : _machine.Transactions?.UrgencyOf(command.Span) ?? _machine.UrgencyOf(command.Span);
-        if (lacksSpace && urgency == CommandUrgency.Ordinary) { return RequestOutcome.NoSpace; }
-        bool isUrgent = urgency == CommandUrgency.MovesDeadline || (lacksSpace && MayDelete);
-        bool isTaken = isUrgent ? !HasNoRoom : !isBusy;
-        return isTaken ? null : RequestOutcome.TooBusy;
+        if (isDiskFull && urgency == CommandUrgency.Ordinary) { return RequestOutcome.NoSpace; }
+        bool isUrgent = urgency == CommandUrgency.MovesDeadline || (isDiskFull && HasMemoryForDeletions);
+        bool isAdmitted = isUrgent ? !IsSaturated : !isBusy;
+        return isAdmitted ? null : RequestOutcome.TooBusy;
     }
 
     // While writes are throttled, the queues may hold what can be written in 250 ms (small commands) or 1 s (large
     // ones). Further commands would only time out in the queue.
-    private bool IsTooMuch(long waiting, long large, int more, int command)
+    private bool ExceedsQueueLimits(long queuedBytes, long queuedLargeBytes, int addedBytes, int commandBytes)
     {
-        if (waiting + more > Config.MaxWaitingBytes) { return true; }
-        if (command > HugeBytes && large + _queue.UncommittedBytes > HugeBytes) { return true; }
-        if (!_throttle.IsSlowed) { return false; }
-        long rate = _throttle.SlowedRate;
-        return command > LeaderQueue.MaxSmallBytes ? large > rate : waiting - large > rate / 4;
+        if (queuedBytes + addedBytes > Config.MaxWaitingBytes) { return true; }
+        if (commandBytes > HugeCommandBytes && queuedLargeBytes + _leaderQueue.UncommittedBytes > HugeCommandBytes)
+        {
+            return true;
+        }
+
+        if (!_throttle.IsThrottled) { return false; }
+        long rate = _throttle.ThrottledRate;
+        return commandBytes > LeaderQueue.MaxSmallBytes
+            ? queuedLargeBytes > rate
+            : queuedBytes - queuedLargeBytes > rate / 4;
     }
 }

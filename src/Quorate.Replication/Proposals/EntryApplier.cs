@@ -11,15 +11,16 @@ internal sealed class EntryApplier(
     Replica replica, IStateMachine machine, ReplicaClock clock, CommandSteps steps, LeaderQueue queue,
     AppliedCommands applied, ProposalQueue proposals, ReplyQueue replies, ShardRestore restore)
 {
-    private const int StepKeys = 10_000; // The keys per step, which take tens of milliseconds.
+    private const int DefaultKeysPerStep = 10_000; // The keys per step, which take tens of milliseconds.
     private const long MaxEntryReplyBytes = 8 * 1024 * 1024; // All releases must agree on it.
 
     private readonly ByteWriter _reply = new();
 
     // Invariant: at most one of _deferredCommand and _pausedAfter is set, and it refers to the entry at
     // _interruptedIndex.
-    private LogIndex _steppedAt; // The last entry that was interrupted. Its elapsed time is counted only once.
-    private (int Number, bool IsAwaited) _deferred; // The command that runs in steps, counted from 1 in its entry.
+    private LogIndex _interruptedIndex; // The last entry that was interrupted. Its elapsed time is counted only once.
+    // The command that runs in steps, counted from 1 in its entry.
+    private (int Number, bool IsAwaited) _deferredCommand;
     private int _pausedAfter; // The commands of the current entry that were applied when the turn's time ran out.
 
     // The size of the replies that the current entry has produced so far.
@@ -30,54 +31,55 @@ internal sealed class EntryApplier(
 
     /// <summary>Applies an entry, or continues it.</summary>
     /// <returns>False if a command is incomplete or the time has run out. The caller must pass it again.</returns>
-    public bool TryApply(in LogEntry entry, TurnBudget? time)
+    public bool TryApply(in LogEntry entry, TurnBudget? turnBudget)
     {
         Invariant.Holds(
-            _deferred.Number + _pausedAfter == 0
-                || (_steppedAt == entry.Index && (_deferred.Number == 0 || !IsPaused)),
-            $"entry {entry.Index} resumes {_steppedAt} at command {_deferred.Number} or after {_pausedAfter}");
+            _deferredCommand.Number + _pausedAfter == 0
+                || (_interruptedIndex == entry.Index && (_deferredCommand.Number == 0 || !IsPaused)),
+            $"entry {entry.Index} resumes {_interruptedIndex} at command {_deferredCommand.Number} or after {_pausedAfter}");
         var reader = new EntryPayload.Reader(entry.Payload.Span);
-        if (_steppedAt != entry.Index) { clock.Set(clock.Applied + reader.Elapsed); }
-        int done = _pausedAfter;
+        if (_interruptedIndex != entry.Index) { clock.Set(clock.Applied + reader.Elapsed); }
+        int appliedCount = _pausedAfter;
         _pausedAfter = 0;
-        if (_deferred.Number + done == 0)
+        if (_deferredCommand.Number + appliedCount == 0)
         {
             _entryReplyBytes = 0;
             replica.BeginEntry(entry.Term, reader.Stamp, reader.Level);
             if (reader.Outage > 0)
             {
-                machine.NoteOutage(clock.Applied, reader.Stamp.UnixMilliseconds, reader.Outage, replica.Engine);
+                machine.OnOutage(clock.Applied, reader.Stamp.UnixMilliseconds, reader.Outage, replica.Engine);
             }
         }
 
-        int maxKeysPerStep = reader.Remaining > 1 ? int.MaxValue : replica.Buggify("small-steps") ? 2 : StepKeys;
-        steps.StepWork = maxKeysPerStep < StepKeys ? 2 : CommandSteps.DefaultWork;
-        int number = 0;
+        int maxKeysPerStep =
+            reader.Remaining > 1 ? int.MaxValue : replica.Buggify("small-steps") ? 2 : DefaultKeysPerStep;
+        steps.WorkPerStep = maxKeysPerStep < DefaultKeysPerStep ? 2 : CommandSteps.DefaultWork;
+        int commandNumber = 0;
         while (reader.TryNext(
             out ulong session, out ulong sequence, out LogIndex firstIndex, out ReadOnlySpan<byte> command))
         {
-            if (++number <= done) { continue; }
-            if (number <= _deferred.Number)
+            if (++commandNumber <= appliedCount) { continue; }
+            if (commandNumber <= _deferredCommand.Number)
             {
-                if (number < _deferred.Number) { continue; }
+                if (commandNumber < _deferredCommand.Number) { continue; }
                 _entryReplyBytes += machine.ReplyBytes;
-                EndCommand(entry.Index, session, sequence, _deferred.IsAwaited);
-                _deferred = default;
+                EndCommand(entry.Index, session, sequence, _deferredCommand.IsAwaited);
+                _deferredCommand = default;
                 continue;
             }
 
-            if (number > done + 1 && time?.IsSpentAfterStep() == true)
+            if (commandNumber > appliedCount + 1 && turnBudget?.IsExhaustedAfterStep() == true)
             {
                 Probes.PausedInEntry.Hit();
-                (_steppedAt, _pausedAfter) = (entry.Index, number - 1);
+                (_interruptedIndex, _pausedAfter) = (entry.Index, commandNumber - 1);
                 return false;
             }
 
-            queue.Applying(session, sequence);
+            queue.OnApplying(session, sequence);
             if (applied.IsTooOld(firstIndex, entry.Index))
             {
                 // The deduplication table no longer shows whether an earlier entry has applied the command.
-                Probes.TooOld.Hit();
+                Probes.OutsideDedupeWindow.Hit();
                 proposals.CompleteUnknown(session, sequence);
                 continue;
             }
@@ -89,36 +91,36 @@ internal sealed class EntryApplier(
                 continue;
             }
 
-            if (restore.RefusesCommands && !HostCommand.Is(command))
+            if (restore.RefusesCommands && !HostCommand.IsHostCommand(command))
             {
-                proposals.TakeApplied(session, sequence, entry.Index)?.Reject(RequestOutcome.NoShard);
+                proposals.RemoveApplied(session, sequence, entry.Index)?.Reject(RequestOutcome.NoShard);
                 continue;
             }
 
             // Once the entry's replies are too large, every replica skips its remaining commands, and their members
             // resend them. Commands that extend a deadline still run, or the entry's timer could expire a renewed
             // lease.
-            if (_entryReplyBytes > MaxEntryReplyBytes && !HostCommand.Is(command) &&
+            if (_entryReplyBytes > MaxEntryReplyBytes && !HostCommand.IsHostCommand(command) &&
                 (machine.Transactions?.UrgencyOf(command) ?? machine.UrgencyOf(command))
                     != CommandUrgency.MovesDeadline)
             {
-                proposals.SendAgain(session, sequence);
+                proposals.Resend(session, sequence);
                 continue;
             }
 
             bool isAwaited = proposals.Find(session, sequence) is not null;
             if (!ApplyCommand(entry, reader.Stamp, command, reader.Level, maxKeysPerStep, isAwaited))
             {
-                _steppedAt = entry.Index;
-                if (steps.IsActive) { _deferred = (number, isAwaited); }
+                _interruptedIndex = entry.Index;
+                if (steps.IsActive) { _deferredCommand = (commandNumber, isAwaited); }
                 return false;
             }
 
             EndCommand(entry.Index, session, sequence, isAwaited);
         }
 
-        machine.NoteTime(clock.Applied, reader.Stamp, reader.Level, replica.Engine);
-        if (reader.Due > 0) { machine.ApplyTimer(entry.Index, reader.Due, reader.Level, replica.Engine); }
+        machine.OnEntryTime(clock.Applied, reader.Stamp, reader.Level, replica.Engine);
+        if (reader.TimerTime > 0) { machine.ApplyTimer(entry.Index, reader.TimerTime, reader.Level, replica.Engine); }
         applied.EndRecord(replica.Engine, entry.Index, clock.Applied);
         return true;
     }
@@ -134,10 +136,10 @@ internal sealed class EntryApplier(
     }
 
     /// <summary>Discards the position within a partly applied entry.</summary>
-    public void Abandon() => (_deferred, _pausedAfter) = (default, 0);
+    public void Abandon() => (_deferredCommand, _pausedAfter) = (default, 0);
 
     /// <summary>Releases the buffer if it is larger than the given size.</summary>
-    public void Rest(int keptBytes) => _reply.Clear(keptBytes);
+    public void TrimBuffer(int maxRetainedBytes) => _reply.Clear(maxRetainedBytes);
 
     // Returns false if the command needs further steps.
     private bool ApplyCommand(
@@ -145,11 +147,11 @@ internal sealed class EntryApplier(
     {
         LogIndex index = entry.Index;
         _reply.Clear();
-        if (!replica.TryApplyOwn(index, command, level, _reply))
+        if (!replica.TryApplyInternal(index, command, level, _reply))
         {
-            if (machine.Transactions is { WritesPausedUntil: > 0 } gates && replica.IsPausable(command))
+            if (machine.Transactions is { WritesPausedUntil: > 0 } transactions && replica.IsPausable(command))
             {
-                gates.NoteWrite(index, replica.Engine);
+                transactions.RecordWriteDuringPause(index, replica.Engine);
             }
 
             var committed = new CommittedCommand(index, stamp, command, clock.Applied, replica.Members.Voters)
@@ -165,18 +167,18 @@ internal sealed class EntryApplier(
             _entryReplyBytes += machine.ReplyBytes;
         }
 
-        if (machine.IsUnfinished) { Probes.TookSteps.Hit(); }
+        if (machine.IsUnfinished) { Probes.AppliedInSteps.Hit(); }
         return !machine.IsUnfinished;
     }
 
     private void EndCommand(LogIndex index, ulong session, ulong sequence, bool isAwaited)
     {
         applied.Add(session, sequence, index, _reply.Written, isAwaited);
-        if (isAwaited && proposals.TakeApplied(session, sequence, index) is { } request)
+        if (isAwaited && proposals.RemoveApplied(session, sequence, index) is { } request)
         {
             replies.Add(request, _reply.Written);
         }
 
-        _reply.Clear(ReplyQueue.MaxKeptBytes);
+        _reply.Clear(ReplyQueue.MaxRetainedBytes);
     }
 }

@@ -5,9 +5,9 @@ namespace Quorate.Replication;
 /// commands must be applied in the order in which they were sent. They wait here instead of being refused, because the
 /// client would retry a refused request behind those that it has sent in the meantime.
 /// </summary>
-/// <param name="refusal">Returns the reason why the replica cannot admit a request now, or null.</param>
+/// <param name="getRejection">Returns the reason why the replica cannot admit a request now, or null.</param>
 /// <param name="admit">Admits a request.</param>
-internal sealed class HeldRequests(Func<ProposeRequest, RequestOutcome?> refusal, Action<ProposeRequest> admit)
+internal sealed class HeldRequests(Func<ProposeRequest, RequestOutcome?> getRejection, Action<ProposeRequest> admit)
 {
     private readonly Queue<CommandOrder> _orders = [];
 
@@ -20,19 +20,19 @@ internal sealed class HeldRequests(Func<ProposeRequest, RequestOutcome?> refusal
     /// <summary>Queues a request behind the others of its connection, at most until its deadline.</summary>
     public void Add(CommandOrder order, ProposeRequest request)
     {
-        if (order.Held.Count == 0) { _orders.Enqueue(order); }
-        order.Held.Enqueue(request);
+        if (order.AwaitingAdmission.Count == 0) { _orders.Enqueue(order); }
+        order.AwaitingAdmission.Enqueue(request);
         Bytes += request.Command.Length;
     }
 
     /// <summary>Admits the requests for which there is room, and refuses those that cannot wait any longer.</summary>
     public void Release(long now)
     {
-        for (int left = _orders.Count; left > 0; left--)
+        for (int remaining = _orders.Count; remaining > 0; remaining--)
         {
             CommandOrder order = _orders.Dequeue();
             Release(order, now);
-            if (order.Held.Count > 0) { _orders.Enqueue(order); }
+            if (order.AwaitingAdmission.Count > 0) { _orders.Enqueue(order); }
         }
 
         // Rotates the connections, so that one cannot take all the capacity.
@@ -44,7 +44,7 @@ internal sealed class HeldRequests(Func<ProposeRequest, RequestOutcome?> refusal
     {
         while (_orders.TryDequeue(out CommandOrder? order))
         {
-            while (order.Held.TryDequeue(out ProposeRequest? request)) { admit(request); }
+            while (order.AwaitingAdmission.TryDequeue(out ProposeRequest? request)) { admit(request); }
         }
 
         Bytes = 0;
@@ -52,13 +52,13 @@ internal sealed class HeldRequests(Func<ProposeRequest, RequestOutcome?> refusal
 
     private void Release(CommandOrder order, long now)
     {
-        while (order.Held.TryPeek(out ProposeRequest? request))
+        while (order.AwaitingAdmission.TryPeek(out ProposeRequest? request))
         {
-            RequestOutcome? refused = order.IsBroken ? RequestOutcome.TooBusy : refusal(request);
-            if (refused == RequestOutcome.TooBusy && !order.IsBroken && now < request.DeadlineTick) { return; }
-            order.Held.Dequeue();
+            RequestOutcome? rejection = order.IsBroken ? RequestOutcome.TooBusy : getRejection(request);
+            if (rejection == RequestOutcome.TooBusy && !order.IsBroken && now < request.DeadlineTick) { return; }
+            order.AwaitingAdmission.Dequeue();
             Bytes -= request.Command.Length;
-            if (refused is { } outcome) { request.Reject(outcome); }
+            if (rejection is { } outcome) { request.Reject(outcome); }
             else { admit(request); }
         }
     }

@@ -24,15 +24,15 @@ internal sealed class LeaderQueue(
     // Invariant: Bytes is the size of the commands in all three queues, and LargeBytes that of those in _large.
     private readonly Queue<Item> _small = [];
     private readonly Queue<Item> _large = [];
-    private readonly Queue<Item> _members = [];
+    private readonly Queue<Item> _membershipCommands = [];
     private readonly List<(NodeId Origin, ulong Sequence)> _refused = [];
-    private readonly ByteWriter _head = new(); // The header of an entry or of one command.
+    private readonly ByteWriter _header = new(); // The header of an entry or of one command.
 
     // A membership change that fails validation (a refusal) enters the log as an ordinary command. Until that is
     // applied, a retry of the change is not recognized as a duplicate, so it must not be validated again, possibly with
     // another result. These fields track the refusal: first in the queue, then in the log.
     private bool _isRefusalQueued;
-    private LogIndex _refusedAt;
+    private LogIndex _refusalIndex;
 
     /// <summary>The size of all commands that wait.</summary>
     public long Bytes { get; private set; }
@@ -44,38 +44,39 @@ internal sealed class LeaderQueue(
     public long UncommittedBytes => raft.UncommittedBytes;
 
     /// <summary>True if no command waits, and no refusal is left to send.</summary>
-    public bool IsIdle => _small.Count + _large.Count + _members.Count + _refused.Count == 0;
+    public bool IsIdle => _small.Count + _large.Count + _membershipCommands.Count + _refused.Count == 0;
 
     /// <summary>True while a refused change of members is in the log, but not applied.</summary>
-    public bool IsRefusalInLog => replica.Applied < _refusedAt;
+    public bool IsRefusalInLog => replica.Applied < _refusalIndex;
 
     /// <summary>True while a refused change of members is queued or in the log, but not applied.</summary>
     public bool IsRefusalPending => _isRefusalQueued || IsRefusalInLog;
 
-    private bool IsPaused => machine.Transactions is { WritesPausedUntil: > 0 and var until } && clock.Estimate < until;
+    private bool AreWritesPaused =>
+        machine.Transactions is { WritesPausedUntil: > 0 and var until } && clock.Estimate < until;
 
     /// <summary>Clears the refused membership change of an earlier term.</summary>
-    public void BeginTerm() => (_isRefusalQueued, _refusedAt) = (false, LogIndex.Zero);
+    public void BeginTerm() => (_isRefusalQueued, _refusalIndex) = (false, LogIndex.Zero);
 
     /// <summary>Queues the commands of this node's own requests.</summary>
     public void AddUnsent()
     {
-        DropGivenUp(loop.Session, proposals.GivenUp);
+        DropExpired(loop.Session, proposals.ExpiredThrough);
         while (proposals.TryTakeUnsent(out ProposeRequest? request))
         {
-            QueuedCommand command = proposals.NamedCommand(request);
+            QueuedCommand command = proposals.ToQueuedCommand(request);
             if (!order.Allows(command))
             {
-                proposals.SendAgainSoon(request);
+                proposals.ScheduleResend(request);
                 continue;
             }
 
             // The command goes into the local log, so only a change of leader can lose it.
             request.SentTick = long.MaxValue / 2;
-            if (order.Has(command)) { continue; }
-            request.Copies++;
+            if (order.IsDuplicate(command)) { continue; }
+            request.LeaderQueueReferences++;
             Enqueue(new(command, NodeId.None, request));
-            if (request is not HostRequest { GoesFirst: true }) { continue; }
+            if (request is not HostRequest { HasPriority: true }) { continue; }
             for (int i = 1; i < _small.Count; i++) { _small.Enqueue(_small.Dequeue()); }
         }
     }
@@ -85,7 +86,7 @@ internal sealed class LeaderQueue(
     public bool TryAddForwarded(in QueuedCommand command, NodeId origin)
     {
         if (raft.Role != Role.Leader || replica.IsHalted || !order.Allows(command)) { return false; }
-        if (order.Has(command)) { return true; }
+        if (order.IsDuplicate(command)) { return true; }
 
         // The command is copied, because it outlives the connection's frame buffer.
         Enqueue(new(command with { Command = ByteArrays.Copy(command.Command.Span) }, origin, Request: null));
@@ -99,32 +100,33 @@ internal sealed class LeaderQueue(
     /// Keeps a command that has timed out at its member from entering the log after later ones. If such a command is
     /// queued, all commands are returned to their senders, which send the others again.
     /// </summary>
-    public void DropGivenUp(ulong session, ulong sequence)
+    public void DropExpired(ulong session, ulong sequence)
     {
-        if (!order.GiveUp(session, sequence)) { return; }
-        if (_small.Concat(_large).Any(queued => order.IsGivenUp(queued.Command))) { GiveBack(); }
+        if (!order.ExpireThrough(session, sequence)) { return; }
+        if (_small.Concat(_large).Any(queued => order.IsExpired(queued.Command))) { ReturnToSenders(); }
     }
 
     /// <summary>Stops tracking the location of a command whose entry is being applied.</summary>
-    public void Applying(ulong session, ulong sequence) => order.Forget(session, sequence);
+    public void OnApplying(ulong session, ulong sequence) => order.RemoveLocation(session, sequence);
 
     /// <summary>Returns the oldest membership command, or null.</summary>
-    public QueuedCommand? PeekMemberCommand() => _members.TryPeek(out Item queued) ? queued.Command : null;
+    public QueuedCommand? PeekMembershipCommand() =>
+        _membershipCommands.TryPeek(out Item queued) ? queued.Command : null;
 
     /// <summary>The number of waiting membership commands.</summary>
-    public int MemberCommandCount => _members.Count;
+    public int MembershipCommandCount => _membershipCommands.Count;
 
     /// <summary>Moves the oldest membership command to the end of its queue.</summary>
-    public void PostponeMemberCommand() => _members.Enqueue(_members.Dequeue());
+    public void PostponeMembershipCommand() => _membershipCommands.Enqueue(_membershipCommands.Dequeue());
 
     /// <summary>Removes the oldest membership command, which was appended in a membership entry.</summary>
-    public void RemoveMemberCommand() => Bytes -= _members.Dequeue().Command.Command.Length;
+    public void RemoveMembershipCommand() => Bytes -= _membershipCommands.Dequeue().Command.Command.Length;
 
     /// <summary>Replaces the oldest membership command with an ordinary command that changes no member.</summary>
-    public void RefuseMemberCommand(in QueuedCommand ordinary)
+    public void RefuseMembershipCommand(in QueuedCommand ordinary)
     {
-        Item refused = _members.Peek();
-        RemoveMemberCommand();
+        Item refused = _membershipCommands.Peek();
+        RemoveMembershipCommand();
         Enqueue(refused with { Command = ordinary }, isOrdinary: true);
         _isRefusalQueued = true;
     }
@@ -135,35 +137,40 @@ internal sealed class LeaderQueue(
     public void Propose()
     {
         CheckSizes();
-        if (loop.AwaitsTime || clock.AwaitsTick) { return; }
-        long share = loop.Windows.ShareOf(replica, Bytes + raft.UncommittedBytes);
-        bool hasRoom = raft.UncommittedBytes < share;
+        if (loop.AwaitsAgreedTime || clock.AwaitsTick) { return; }
+        long maxUncommittedBytes = loop.Windows.ShareOf(replica, Bytes + raft.UncommittedBytes);
+        bool hasRoom = raft.UncommittedBytes < maxUncommittedBytes;
 
         // A timer, a refusal and a pause each wait until the small commands are in the log, so in those cases the small
         // commands ignore the limit.
-        bool mustDrain = clock.WantsEntry || _isRefusalQueued || IsPaused;
-        if (!(hasRoom || mustDrain) || !ProposeFrom(_small, mustDrain ? long.MaxValue : share)) { return; }
-        if (hasRoom && _large.Count > 0 && !IsPaused) { ProposeFrom(_large, share); }
+        bool mustDrain = clock.WantsEntry || _isRefusalQueued || AreWritesPaused;
+        if (!(hasRoom || mustDrain) || !ProposeFrom(_small, mustDrain ? long.MaxValue : maxUncommittedBytes))
+        {
+            return;
+        }
+
+        if (hasRoom && _large.Count > 0 && !AreWritesPaused) { ProposeFrom(_large, maxUncommittedBytes); }
     }
 
     /// <summary>Empties the queues. The members that admitted the commands send them again.</summary>
-    public void GiveBack()
+    public void ReturnToSenders()
     {
-        while (_small.TryDequeue(out Item queued) || _large.TryDequeue(out queued) || _members.TryDequeue(out queued))
+        while (_small.TryDequeue(out Item queued) || _large.TryDequeue(out queued)
+            || _membershipCommands.TryDequeue(out queued))
         {
-            ReleaseCopy(queued.Request);
+            ReleaseBufferReference(queued.Request);
             if (queued.Origin != NodeId.None)
             {
                 Refuse(queued.Origin, queued.Command.Sequence);
             }
             else if (proposals.Find(queued.Command.Session, queued.Command.Sequence) is { } request)
             {
-                proposals.SendAgainSoon(request);
+                proposals.ScheduleResend(request);
             }
         }
 
         (Bytes, LargeBytes) = (0, 0);
-        order.ForgetPlaces();
+        order.ClearLocations();
         _isRefusalQueued = false;
     }
 
@@ -181,16 +188,16 @@ internal sealed class LeaderQueue(
         _refused.Clear();
     }
 
-    private static void ReleaseCopy(ProposeRequest? request)
+    private static void ReleaseBufferReference(ProposeRequest? request)
     {
         if (request is null) { return; }
-        Invariant.Holds(request.Copies > 0, $"request {request.Sequence} has no queued copy");
-        request.Copies--;
+        Invariant.Holds(request.LeaderQueueReferences > 0, $"request {request.Sequence} has no queued copy");
+        request.LeaderQueueReferences--;
     }
 
     private void CheckSizes()
     {
-        int count = _small.Count + _large.Count + _members.Count;
+        int count = _small.Count + _large.Count + _membershipCommands.Count;
         Invariant.Holds(
             LargeBytes >= 0 && LargeBytes <= Bytes && (count > 0 || Bytes == 0),
             $"{count} queued commands have {Bytes} bytes, {LargeBytes} in the large queue");
@@ -200,7 +207,7 @@ internal sealed class LeaderQueue(
     private void VerifySizes()
     {
         long large = _large.Sum(static item => (long)item.Command.Command.Length);
-        long bytes = large + _small.Concat(_members).Sum(static item => (long)item.Command.Command.Length);
+        long bytes = large + _small.Concat(_membershipCommands).Sum(static item => (long)item.Command.Command.Length);
         Invariant.Holds((bytes, large) == (Bytes, LargeBytes), $"found {(bytes, large)}, kept {(Bytes, LargeBytes)}");
     }
 
@@ -208,70 +215,73 @@ internal sealed class LeaderQueue(
     {
         QueuedCommand command = item.Command;
         bool isMemberCommand = !isOrdinary && replica.MemberChanges.IsMemberCommand(command.Command);
-        bool isHeld = !isOrdinary && IsPaused && replica.IsPausable(command.Command.Span);
+        bool isPausedWrite = !isOrdinary && AreWritesPaused && replica.IsPausable(command.Command.Span);
         bool isLarge = !isMemberCommand &&
-            (isHeld || command.Command.Length > MaxSmallBytes || order.Follows(command, CommandPlace.LargeQueue));
-        order.Place(command, isLarge ? CommandPlace.LargeQueue : CommandPlace.SmallQueue);
-        (isMemberCommand ? _members : isLarge ? _large : _small).Enqueue(item);
+            (isPausedWrite || command.Command.Length > MaxSmallBytes
+                || order.HasPredecessorIn(command, CommandLocation.LargeQueue));
+        order.SetLocation(command, isLarge ? CommandLocation.LargeQueue : CommandLocation.SmallQueue);
+        (isMemberCommand ? _membershipCommands : isLarge ? _large : _small).Enqueue(item);
         Bytes += command.Command.Length;
         if (isLarge) { LargeBytes += command.Command.Length; }
     }
 
     // Returns false if Raft takes no more entries. Each queue may add one entry, so neither starves the other.
-    private bool ProposeFrom(Queue<Item> queue, long share)
+    private bool ProposeFrom(Queue<Item> queue, long maxUncommittedBytes)
     {
         bool isLarge = queue == _large;
-        while ((queue.Count > 0 || (clock.WantsEntry && !isLarge)) && throttle.HasRoom(isLarge))
+        while ((queue.Count > 0 || (clock.WantsEntry && !isLarge)) && throttle.HasBudget(isLarge))
         {
-            int count = CountForEntry(queue, isLarge, share);
+            int count = CountForEntry(queue, isLarge, maxUncommittedBytes);
             if (isLarge && count == 0) { return true; } // The predecessor of the first command is throttled.
             HybridTime stamp = clock.NextStamp(loop.StampMilliseconds, loop.View.Clock.IsConfirmed);
 
             // A queued command may extend a deadline, so the timer goes only into the entry that empties the small
             // queue. No large command extends a deadline.
-            bool isLast = !isLarge && count == queue.Count;
-            ReadOnlyMemory<byte> entry = WriteEntry(queue, count, stamp, withTimer: isLast);
+            bool drainsSmallQueue = !isLarge && count == queue.Count;
+            ReadOnlyMemory<byte> entry = WriteEntry(queue, count, stamp, withTimer: drainsSmallQueue);
             ProposeOutcome outcome = raft.Propose(entry, out LogPosition position);
             if (outcome == ProposeOutcome.TooMuchUncommitted) { return false; }
             if (outcome != ProposeOutcome.Appended)
             {
-                GiveBack();
+                ReturnToSenders();
                 return false;
             }
 
-            payloads.Keep(position.Index);
-            throttle.NoteProposed(entry.Length, isLarge);
-            clock.Proposed(position.Index, stamp, withTimer: isLast);
-            if (isLast && _isRefusalQueued) { (_isRefusalQueued, _refusedAt) = (false, position.Index); }
+            payloads.Commit(position.Index);
+            throttle.Consume(entry.Length, isLarge);
+            clock.OnProposed(position.Index, stamp, withTimer: drainsSmallQueue);
+            if (drainsSmallQueue && _isRefusalQueued) { (_isRefusalQueued, _refusalIndex) = (false, position.Index); }
             for (int i = 0; i < count; i++)
             {
                 (QueuedCommand command, _, ProposeRequest? request) = queue.Dequeue();
-                order.Place(command, CommandPlace.Log);
+                order.SetLocation(command, CommandLocation.Log);
                 Bytes -= command.Command.Length;
                 if (isLarge) { LargeBytes -= command.Command.Length; }
-                ReleaseCopy(request);
+                ReleaseBufferReference(request);
             }
 
-            if (raft.UncommittedBytes >= share) { break; }
+            if (raft.UncommittedBytes >= maxUncommittedBytes) { break; }
         }
 
         return true;
     }
 
-    private int CountForEntry(Queue<Item> queue, bool isLarge, long share)
+    private int CountForEntry(Queue<Item> queue, bool isLarge, long maxUncommittedBytes)
     {
         int count = 0;
         long bytes = 0;
-        long limit = replica.Buggify("one-command-per-entry") ? 0 : Math.Min(share, loop.Config.MaxEntryBytes);
+        long limit =
+            replica.Buggify("one-command-per-entry") ? 0 : Math.Min(maxUncommittedBytes, loop.Config.MaxEntryBytes);
         foreach ((QueuedCommand command, _, _) in queue)
         {
-            if (isLarge && order.Follows(command, CommandPlace.SmallQueue)) { break; }
+            if (isLarge && order.HasPredecessorIn(command, CommandLocation.SmallQueue)) { break; }
             bytes += command.Command.Length + EntryPayload.CommandOverhead;
-            bool isAlone = machine.StandsAlone(command.Command.Span) || HostCommand.IsSplit(command.Command.Span)
-                || RestoreStep.Is(command.Command.Span);
-            if (count > 0 && (bytes > limit || isAlone)) { break; }
+            bool needsOwnEntry = machine.NeedsOwnEntry(command.Command.Span)
+                || HostCommand.NeedsOwnEntry(command.Command.Span)
+                || RestoreStep.IsRestoreStep(command.Command.Span);
+            if (count > 0 && (bytes > limit || needsOwnEntry)) { break; }
             count++;
-            if (isAlone) { break; }
+            if (needsOwnEntry) { break; }
         }
 
         return count;
@@ -280,21 +290,21 @@ internal sealed class LeaderQueue(
     // Builds the entry in the memory where the log keeps it.
     private Memory<byte> WriteEntry(Queue<Item> queue, int count, HybridTime stamp, bool withTimer)
     {
-        _head.Clear();
+        _header.Clear();
         (long elapsed, long due) = clock.TimeForEntry(withTimer);
         int level = replica.Buggify("first-level") ? FeatureLevel.FloorOf(loop.Level) : loop.Level;
-        EntryPayload.Begin(_head, stamp, elapsed, due, level, count, clock.Outage);
-        Memory<byte> entry = payloads.Place(_head.Length + SizeOf(queue, count));
-        Span<byte> rest = Append(entry.Span, _head.Written);
+        EntryPayload.WriteHeader(_header, stamp, elapsed, due, level, count, clock.Outage);
+        Memory<byte> entry = payloads.Allocate(_header.Length + SizeOf(queue, count));
+        Span<byte> remaining = Append(entry.Span, _header.Written);
         foreach ((QueuedCommand command, _, _) in queue)
         {
             if (count-- == 0) { break; }
-            _head.Clear();
-            EntryPayload.AddHead(_head, command);
-            rest = Append(Append(rest, _head.Written), command.Command.Span);
+            _header.Clear();
+            EntryPayload.WriteCommandHeader(_header, command);
+            remaining = Append(Append(remaining, _header.Written), command.Command.Span);
         }
 
-        Invariant.Holds(rest.IsEmpty, $"{rest.Length} bytes of an entry were not written");
+        Invariant.Holds(remaining.IsEmpty, $"{remaining.Length} bytes of an entry were not written");
         return entry;
     }
 
@@ -311,10 +321,10 @@ internal sealed class LeaderQueue(
     }
 
     // Returns the rest of the buffer.
-    private static Span<byte> Append(Span<byte> room, ReadOnlySpan<byte> bytes)
+    private static Span<byte> Append(Span<byte> destination, ReadOnlySpan<byte> bytes)
     {
-        bytes.CopyTo(room);
-        return room[bytes.Length..];
+        bytes.CopyTo(destination);
+        return destination[bytes.Length..];
     }
 
     // Origin is the sender of a forwarded command. Request is the owner of a local command's buffer. It cannot be

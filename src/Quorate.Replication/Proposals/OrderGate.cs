@@ -1,7 +1,7 @@
 namespace Quorate.Replication;
 
 /// <summary>Where a command waits at the leader.</summary>
-internal enum CommandPlace
+internal enum CommandLocation
 {
     /// <summary>In the queue of small commands.</summary>
     SmallQueue,
@@ -21,51 +21,52 @@ internal enum CommandPlace
 /// <param name="applied">The commands that were applied.</param>
 internal sealed class OrderGate(AppliedCommands applied)
 {
-    private readonly Dictionary<(ulong Session, ulong Sequence), CommandPlace> _places = [];
-    private readonly Dictionary<ulong, ulong> _givenUp = [];
+    private readonly Dictionary<(ulong Session, ulong Sequence), CommandLocation> _locations = [];
+    private readonly Dictionary<ulong, ulong> _expiredThrough = [];
 
     /// <summary>True if the command may be queued, as far as its order is concerned.</summary>
     public bool Allows(in QueuedCommand command)
     {
-        if (command.After is not { } after) { return true; }
-        if (IsGivenUp(command)) { return false; }
-        return after == 0 || _places.ContainsKey((command.Session, after)) || applied.Contains(command.Session, after);
+        if (command.Predecessor is not { } predecessor) { return true; }
+        if (IsExpired(command)) { return false; }
+        return predecessor == 0 || _locations.ContainsKey((command.Session, predecessor))
+            || applied.Contains(command.Session, predecessor);
     }
 
     /// <summary>True if the command is ordered and a copy of it is queued or in the log already.</summary>
-    public bool Has(in QueuedCommand command) =>
-        command.After is not null && _places.ContainsKey((command.Session, command.Sequence));
+    public bool IsDuplicate(in QueuedCommand command) =>
+        command.Predecessor is not null && _locations.ContainsKey((command.Session, command.Sequence));
 
     /// <summary>True if the command has a predecessor that is at this location.</summary>
-    public bool Follows(in QueuedCommand command, CommandPlace place) =>
-        command.After is > 0 and var after
-        && _places.TryGetValue((command.Session, after), out CommandPlace found) && found == place;
+    public bool HasPredecessorIn(in QueuedCommand command, CommandLocation location) =>
+        command.Predecessor is > 0 and var predecessor
+        && _locations.TryGetValue((command.Session, predecessor), out CommandLocation found) && found == location;
 
     /// <summary>Records where a command is now.</summary>
-    public void Place(in QueuedCommand command, CommandPlace place)
+    public void SetLocation(in QueuedCommand command, CommandLocation location)
     {
-        if (command.After is not null) { _places[(command.Session, command.Sequence)] = place; }
+        if (command.Predecessor is not null) { _locations[(command.Session, command.Sequence)] = location; }
     }
 
     /// <summary>Stops tracking a command whose entry is being applied.</summary>
-    public void Forget(ulong session, ulong sequence)
+    public void RemoveLocation(ulong session, ulong sequence)
     {
-        if (_places.Count > 0) { _places.Remove((session, sequence)); }
+        if (_locations.Count > 0) { _locations.Remove((session, sequence)); }
     }
 
     /// <summary>Clears all locations: the queues were emptied, and another leader may overwrite the log.</summary>
-    public void ForgetPlaces() => _places.Clear();
+    public void ClearLocations() => _locations.Clear();
 
     /// <summary>Records that a member's ordered commands up to a sequence number have timed out there.</summary>
     /// <returns>True if the number is higher than the one known before.</returns>
-    public bool GiveUp(ulong session, ulong sequence)
+    public bool ExpireThrough(ulong session, ulong sequence)
     {
-        if (sequence == 0 || sequence <= _givenUp.GetValueOrDefault(session)) { return false; }
-        _givenUp[session] = sequence;
+        if (sequence == 0 || sequence <= _expiredThrough.GetValueOrDefault(session)) { return false; }
+        _expiredThrough[session] = sequence;
         return true;
     }
 
     /// <summary>True if the command is ordered and has timed out at its member.</summary>
-    public bool IsGivenUp(in QueuedCommand command) =>
-        command.After is not null && command.Sequence <= _givenUp.GetValueOrDefault(command.Session);
+    public bool IsExpired(in QueuedCommand command) =>
+        command.Predecessor is not null && command.Sequence <= _expiredThrough.GetValueOrDefault(command.Session);
 }

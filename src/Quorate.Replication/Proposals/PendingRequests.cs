@@ -23,7 +23,7 @@ internal sealed class PendingRequests
     /// The sequence number up to which no ordered request (one that must follow the earlier commands of its connection)
     /// is pending any more. It rises when such a request times out, and the leader must then drop late duplicates.
     /// </summary>
-    public ulong GivenUp { get; set; }
+    public ulong ExpiredThrough { get; set; }
 
     /// <summary>Continues after the sequence numbers of another buffer. No request may be pending.</summary>
     public void ContinueAfter(PendingRequests other)
@@ -31,7 +31,7 @@ internal sealed class PendingRequests
         Invariant.Holds(
             _first == _next && _next <= other._next, $"numbers from {_first} to {_next} continue at {other._next}");
         _first = _next = other._next;
-        GivenUp = _next - 1;
+        ExpiredThrough = _next - 1;
     }
 
     /// <summary>Adds the request under the next sequence number.</summary>
@@ -40,11 +40,11 @@ internal sealed class PendingRequests
         if (_next - _first == (ulong)_ring.Length) { Grow(); }
         request.Sequence = _next++;
         this[request.Sequence] = request;
-        Count(request.Command.Length, 1);
+        UpdateSizes(request.Command.Length, 1);
     }
 
     /// <summary>Allocates a sequence number without a request. No request may be pending.</summary>
-    public ulong Skip()
+    public ulong SkipSequence()
     {
         Invariant.Holds(_first == _next, $"requests wait from {_first} to {_next}");
         _first++;
@@ -55,11 +55,11 @@ internal sealed class PendingRequests
     public ProposeRequest? Find(ulong sequence) => sequence >= _first && sequence < _next ? this[sequence] : null;
 
     /// <summary>Removes and returns the pending request with this number, or null.</summary>
-    public ProposeRequest? Take(ulong sequence)
+    public ProposeRequest? Remove(ulong sequence)
     {
         if (Find(sequence) is not { } request) { return null; }
         this[sequence] = null;
-        Count(request.Command.Length, -1);
+        UpdateSizes(request.Command.Length, -1);
         while (_first < _next && this[_first] is null) { _first++; }
         Invariant.Holds(
             LargeBytes >= 0 && LargeBytes <= Bytes && (_first < _next || Bytes == 0),
@@ -94,7 +94,7 @@ internal sealed class PendingRequests
         Invariant.Holds((bytes, large) == (Bytes, LargeBytes), $"found {(bytes, large)}, kept {(Bytes, LargeBytes)}");
     }
 
-    private void Count(int bytes, int sign)
+    private void UpdateSizes(int bytes, int sign)
     {
         Bytes += sign * bytes;
         if (bytes > LeaderQueue.MaxSmallBytes) { LargeBytes += sign * bytes; }

@@ -23,8 +23,8 @@ internal sealed class ProposalQueue
     private readonly AppliedCommands _applied;
     private readonly PendingRequests _pending = new();
     private readonly UnsentRequests _unsent;
-    private readonly Dictionary<(ulong Session, ulong Sequence), ProposeRequest> _guests = [];
-    private readonly List<QueuedCommand> _chunk = [];
+    private readonly Dictionary<(ulong Session, ulong Sequence), ProposeRequest> _adopted = [];
+    private readonly List<QueuedCommand> _forwardBatch = [];
 
     public ProposalQueue(ShardLoop loop, Replica replica, RaftCore raft, AppliedCommands applied)
     {
@@ -39,10 +39,10 @@ internal sealed class ProposalQueue
     public long LargeBytes => _pending.LargeBytes;
 
     /// <summary>No ordered request up to this sequence number waits any more.</summary>
-    public ulong GivenUp => _pending.GivenUp;
+    public ulong ExpiredThrough => _pending.ExpiredThrough;
 
     /// <summary>The source of its sequence numbers, which outlives the replica in <see cref="UsedNumbers"/>.</summary>
-    public PendingRequests Numbers => _pending;
+    public PendingRequests SequenceSource => _pending;
 
     /// <summary>True if no request waits.</summary>
     public bool IsIdle => _pending.Oldest is null && _unsent.Count == 0;
@@ -58,13 +58,13 @@ internal sealed class ProposalQueue
     public void Add(ProposeRequest request)
     {
         // After a start the applied index may be far behind, and would make the command too old at once.
-        request.FirstIndex = request.Identity?.First ?? _raft.HeardCommit;
+        request.FirstIndex = request.Identity?.First ?? _raft.MaxSeenCommit;
         request.DeadlineTick = _replica.RequestTick + Config.RequestTicks;
 
         // The owner of the request may have used it before.
         (request.WasSent, request.Entry) = (request.Identity is not null, LogIndex.Zero);
         _pending.Add(request);
-        if (request.Identity is { } known) { AddGuest(known, request); }
+        if (request.Identity is { } original) { AddAdopted(original, request); }
         _unsent.AddNew(request);
         _replica.MarkDirty();
     }
@@ -72,77 +72,77 @@ internal sealed class ProposalQueue
     /// <summary>The pending request of the command with this identity, or null.</summary>
     public ProposeRequest? Find(ulong session, ulong sequence) =>
         (session == _loop.Session ? _pending.Find(sequence) : null) ??
-        (_guests.Count == 0 ? null : _guests.GetValueOrDefault((session, sequence)));
+        (_adopted.Count == 0 ? null : _adopted.GetValueOrDefault((session, sequence)));
 
     /// <summary>Dequeues the next unsent request, when this replica is the leader.</summary>
     public bool TryTakeUnsent([NotNullWhen(true)] out ProposeRequest? request) =>
-        _unsent.TryTake(leaderKeepsOrder: true, out request);
+        _unsent.TryDequeue(leaderKeepsOrder: true, out request);
 
     /// <summary>The request's command with the identity that it has in the log.</summary>
-    public QueuedCommand NamedCommand(ProposeRequest request) => request.Identity is { } known
-        ? new(known.Session, known.Sequence, known.First, request.Command)
+    public QueuedCommand ToQueuedCommand(ProposeRequest request) => request.Identity is { } original
+        ? new(original.Session, original.Sequence, original.First, request.Command)
         : new(_loop.Session, request.Sequence, request.FirstIndex, request.Command)
         {
-            After = request.Order is null ? null : request.After,
+            Predecessor = request.Order is null ? null : request.Predecessor,
         };
 
     /// <summary>Forwards about one full entry of commands to the leader. Without a leader they wait.</summary>
     public void ForwardUnsent()
     {
-        NodeId leader = _replica.PlaceOf(_raft.Leader);
+        NodeId leader = _replica.NodeOf(_raft.Leader);
         if (_unsent.Count == 0 || leader == NodeId.None || leader == Config.Node) { return; }
         long bytes = 0;
         bool leaderKeepsOrder = _loop.Level >= FeatureLevel.OrderedForwarding;
-        bool hasOrder = false;
-        while (bytes < Config.MaxEntryBytes && _unsent.TryTake(leaderKeepsOrder, out ProposeRequest? request))
+        bool hasOrderedCommand = false;
+        while (bytes < Config.MaxEntryBytes && _unsent.TryDequeue(leaderKeepsOrder, out ProposeRequest? request))
         {
             bytes += request.Command.Length;
-            hasOrder |= request.Order is not null;
+            hasOrderedCommand |= request.Order is not null;
             request.SentTick = _loop.Now;
-            _chunk.Add(NamedCommand(request));
+            _forwardBatch.Add(ToQueuedCommand(request));
         }
 
         if (_unsent.Count > 0) { _replica.MarkDirty(); }
-        ReadOnlySpan<QueuedCommand> chunk = CollectionsMarshal.AsSpan(_chunk);
-        if (hasOrder && leaderKeepsOrder)
+        ReadOnlySpan<QueuedCommand> batch = CollectionsMarshal.AsSpan(_forwardBatch);
+        if (hasOrderedCommand && leaderKeepsOrder)
         {
-            var header = new ForwardHeader(_replica.Shard, _raft.Term, _loop.Session, _pending.GivenUp);
-            PeerFrame.AddOrderedForward(_replica.FrameTo(leader), header, chunk, _loop.Level);
+            var header = new ForwardHeader(_replica.Shard, _raft.Term, _loop.Session, _pending.ExpiredThrough);
+            PeerFrame.AddOrderedForward(_replica.FrameTo(leader), header, batch, _loop.Level);
         }
-        else if (_chunk.Count > 0)
+        else if (_forwardBatch.Count > 0)
         {
-            PeerFrame.AddForward(_replica.FrameTo(leader), _replica.Shard, chunk, _loop.Level);
+            PeerFrame.AddForward(_replica.FrameTo(leader), _replica.Shard, batch, _loop.Level);
         }
 
-        _chunk.Clear();
+        _forwardBatch.Clear();
     }
 
     /// <summary>Schedules a retry of commands whose receiver was not the leader, or had no room.</summary>
-    public void ForwardRefused(List<ulong> sequences)
+    public void OnForwardRefused(List<ulong> sequences)
     {
         foreach (ulong sequence in sequences)
         {
             if (_pending.Find(sequence) is { } request)
             {
                 Probes.ForwardRefused.Hit();
-                SendAgainSoon(request);
+                ScheduleResend(request);
             }
         }
     }
 
     /// <summary>Sends the request again after a heartbeat, or after two if its command is huge.</summary>
-    public void SendAgainSoon(ProposeRequest request) =>
+    public void ScheduleResend(ProposeRequest request) =>
         request.SentTick = _loop.Now - ResendTicks
-            + (Config.Raft.HeartbeatTicks * (1 + (request.Command.Length / CommandAdmission.HugeBytes)));
+            + (Config.Raft.HeartbeatTicks * (1 + (request.Command.Length / CommandAdmission.HugeCommandBytes)));
 
     /// <summary>Sends a command again that every replica has skipped, if its request waits here.</summary>
-    public void SendAgain(ulong session, ulong sequence)
+    public void Resend(ulong session, ulong sequence)
     {
         if (Find(session, sequence) is { } request) { _unsent.Add(request); }
     }
 
     /// <summary>Sends all commands again, because the old leader may have lost them. Each takes effect once.</summary>
-    public void SendAllAgain() => _pending.ForEach(request =>
+    public void ResendAll() => _pending.ForEach(request =>
     {
         if (request.WasSent) { _unsent.Add(request); }
     });
@@ -171,23 +171,23 @@ internal sealed class ProposalQueue
     }
 
     /// <summary>Removes and returns the request whose command this entry has applied; null if none waits.</summary>
-    public ProposeRequest? TakeApplied(ulong session, ulong sequence, LogIndex entry)
+    public ProposeRequest? RemoveApplied(ulong session, ulong sequence, LogIndex entry)
     {
-        if (Take(session, sequence) is not { } request) { return null; }
-        _unsent.Applied(request);
+        if (FindAndRemove(session, sequence) is not { } request) { return null; }
+        _unsent.OnApplied(request);
         request.Entry = entry;
         return request;
     }
 
     /// <summary>Reports an unknown outcome to the request of this command, if one waits.</summary>
     public void CompleteUnknown(ulong session, ulong sequence) =>
-        Take(session, sequence)?.Complete(RequestOutcome.Unknown, default);
+        FindAndRemove(session, sequence)?.Complete(RequestOutcome.Unknown, default);
 
     /// <summary>Completes the request of a command that an earlier entry has applied, with the stored reply.</summary>
     public void CompleteFromRecord(ulong session, ulong sequence, LogIndex firstIndex)
     {
         if (Find(session, sequence) is not { } request) { return; }
-        _unsent.Applied(request);
+        _unsent.OnApplied(request);
         byte[]? reply = AppliedCommands.FindReply(_replica.Engine, session, sequence, firstIndex);
         Remove(request);
         request.Complete(reply is null ? RequestOutcome.Unknown : RequestOutcome.Done, reply);
@@ -199,7 +199,7 @@ internal sealed class ProposalQueue
         var found = new List<QueuedCommand>();
         _pending.ForEach(request =>
         {
-            QueuedCommand command = NamedCommand(request);
+            QueuedCommand command = ToQueuedCommand(request);
             if (_applied.Contains(command.Session, command.Sequence)) { found.Add(command); }
         });
         foreach (QueuedCommand command in found)
@@ -209,17 +209,17 @@ internal sealed class ProposalQueue
     }
 
     /// <summary>Ends all requests, because the replica closes.</summary>
-    /// <param name="continues">True if the shard still exists, so that other members can adopt the commands.</param>
-    public void Close(bool continues)
+    /// <param name="canHandOff">True if the shard still exists, so that other members can adopt the commands.</param>
+    public void Close(bool canHandOff)
     {
         while (_pending.Oldest is { } request)
         {
-            QueuedCommand command = NamedCommand(request);
+            QueuedCommand command = ToQueuedCommand(request);
             Remove(request);
             var identity = new CommandIdentity(command.Session, command.Sequence, command.FirstIndex, _loop.Level);
-            if (continues && request.TryHandOff(identity, request.WasSent))
+            if (canHandOff && request.TryHandOff(identity, request.WasSent))
             {
-                Probes.WentOn.Hit();
+                Probes.CommandHandedOff.Hit();
                 continue;
             }
 
@@ -228,27 +228,28 @@ internal sealed class ProposalQueue
     }
 
     // A command may be handed over twice if the reply was lost. Its sender no longer waits for the first request.
-    private void AddGuest(in CommandIdentity identity, ProposeRequest request)
+    private void AddAdopted(in CommandIdentity identity, ProposeRequest request)
     {
-        Probes.Guest.Hit();
-        if (_guests.TryGetValue((identity.Session, identity.Sequence), out ProposeRequest? before))
+        Probes.HandedOffCommandReceived.Hit();
+        if (_adopted.TryGetValue((identity.Session, identity.Sequence), out ProposeRequest? duplicate))
         {
-            Remove(before);
-            before.Complete(RequestOutcome.Unknown, default);
+            Remove(duplicate);
+            duplicate.Complete(RequestOutcome.Unknown, default);
         }
 
-        _guests.Add((identity.Session, identity.Sequence), request);
+        _adopted.Add((identity.Session, identity.Sequence), request);
     }
 
     private void Fail(ProposeRequest oldest)
     {
-        Invariant.Holds(oldest.Sequence > _pending.GivenUp, $"{oldest.Sequence} fails after {_pending.GivenUp}");
+        Invariant.Holds(
+            oldest.Sequence > _pending.ExpiredThrough, $"{oldest.Sequence} fails after {_pending.ExpiredThrough}");
         Remove(oldest);
-        if (oldest is { Order: not null, WasSent: true }) { _pending.GivenUp = oldest.Sequence; }
+        if (oldest is { Order: not null, WasSent: true }) { _pending.ExpiredThrough = oldest.Sequence; }
         oldest.Complete(oldest.WasSent ? RequestOutcome.Unknown : RequestOutcome.NoLeader, default);
     }
 
-    private ProposeRequest? Take(ulong session, ulong sequence)
+    private ProposeRequest? FindAndRemove(ulong session, ulong sequence)
     {
         ProposeRequest? request = Find(session, sequence);
         if (request is not null) { Remove(request); }
@@ -257,9 +258,9 @@ internal sealed class ProposalQueue
 
     private void Remove(ProposeRequest request)
     {
-        ProposeRequest? taken = _pending.Take(request.Sequence);
-        Invariant.Holds(taken == request, $"request {request.Sequence} is not pending, so it would complete twice");
-        _unsent.Removed(request);
-        if (request.Identity is { } known) { _guests.Remove((known.Session, known.Sequence)); }
+        ProposeRequest? removed = _pending.Remove(request.Sequence);
+        Invariant.Holds(removed == request, $"request {request.Sequence} is not pending, so it would complete twice");
+        _unsent.OnRemoved(request);
+        if (request.Identity is { } original) { _adopted.Remove((original.Session, original.Sequence)); }
     }
 }

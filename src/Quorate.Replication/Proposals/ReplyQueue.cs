@@ -10,7 +10,7 @@ namespace Quorate.Replication;
 internal sealed class ReplyQueue(Replica replica)
 {
     /// <summary>The size above which the reply buffer is released after use.</summary>
-    public const int MaxKeptBytes = 1024 * 1024;
+    public const int MaxRetainedBytes = 1024 * 1024;
 
     private const int MaxSmallBytes = 64 * 1024;
 
@@ -22,10 +22,10 @@ internal sealed class ReplyQueue(Replica replica)
     private readonly List<(ProposeRequest Request, byte[] Reply)> _held = [];
 
     /// <summary>True if a reply waits for the first shard.</summary>
-    public bool HasHeld => _held.Count > 0;
+    public bool HasHeldReplies => _held.Count > 0;
 
     /// <summary>True if the replies that wait for a publish take much memory.</summary>
-    public bool IsLarge => _bytes.Length > MaxKeptBytes || _large.Count > 0;
+    public bool UsesMuchMemory => _bytes.Length > MaxRetainedBytes || _large.Count > 0;
 
     /// <summary>Keeps a copy of a reply until <see cref="Send"/>.</summary>
     public void Add(ProposeRequest request, ReadOnlySpan<byte> reply)
@@ -56,7 +56,7 @@ internal sealed class ReplyQueue(Replica replica)
         }
 
         _unpublished.Clear();
-        _bytes.Clear(MaxKeptBytes);
+        _bytes.Clear(MaxRetainedBytes);
         while (_large.TryDequeue(out (ProposeRequest Request, byte[]? Reply) large))
         {
             if (large.Reply is null) { large.Request.Complete(RequestOutcome.Unknown, default); }
@@ -73,10 +73,10 @@ internal sealed class ReplyQueue(Replica replica)
 
     private void ReleaseHeld()
     {
-        bool isBehind = replica.HoldsReplies;
+        bool mustHold = replica.HoldsReplies;
         _held.RemoveAll(held =>
         {
-            if (isBehind && replica.RequestTick < held.Request.DeadlineTick) { return false; }
+            if (mustHold && replica.RequestTick < held.Request.DeadlineTick) { return false; }
             held.Request.Complete(RequestOutcome.Done, held.Reply);
             return true;
         });
@@ -101,5 +101,5 @@ internal sealed class ReplyQueue(Replica replica)
     }
 
     /// <summary>Releases the buffer if it is larger than the given size.</summary>
-    public void Rest(int keptBytes) => _bytes.Clear(keptBytes);
+    public void TrimBuffer(int maxRetainedBytes) => _bytes.Clear(maxRetainedBytes);
 }

@@ -15,17 +15,17 @@ namespace Quorate.Replication;
 internal sealed class SessionTable
 {
     // Invariant: each session's ranges are sorted and disjoint, and no command is added twice.
-    private readonly SortedDictionary<ulong, List<Run>> _sessions = [];
-    private ulong _lastSession;
-    private List<Run>? _lastRuns;
+    private readonly SortedDictionary<ulong, List<SequenceRange>> _sessions = [];
+    private ulong _cachedSession;
+    private List<SequenceRange>? _cachedRanges;
 
     /// <summary>True if the command is among those recorded.</summary>
     public bool Contains(ulong session, ulong sequence)
     {
-        if (RunsOf(session) is not { } runs) { return false; }
-        for (int i = runs.Count - 1; i >= 0; i--)
+        if (RangesOf(session) is not { } ranges) { return false; }
+        for (int i = ranges.Count - 1; i >= 0; i--)
         {
-            if (sequence >= runs[i].First) { return sequence <= runs[i].Last; }
+            if (sequence >= ranges[i].First) { return sequence <= ranges[i].Last; }
         }
 
         return false;
@@ -34,61 +34,62 @@ internal sealed class SessionTable
     /// <summary>Records that the entry at this index applied the command.</summary>
     public void Add(ulong session, ulong sequence, LogIndex index)
     {
-        if (RunsOf(session) is not { } runs)
+        if (RangesOf(session) is not { } ranges)
         {
-            runs = [];
-            _sessions.Add(session, runs);
-            _lastSession = session;
-            _lastRuns = runs;
+            ranges = [];
+            _sessions.Add(session, ranges);
+            _cachedSession = session;
+            _cachedRanges = ranges;
         }
 
-        int i = runs.Count - 1;
-        while (i >= 0 && sequence < runs[i].First) { i--; }
-        Invariant.Holds(i < 0 || sequence > runs[i].Last, $"command {sequence} of session {session} is recorded twice");
+        int i = ranges.Count - 1;
+        while (i >= 0 && sequence < ranges[i].First) { i--; }
+        Invariant.Holds(
+            i < 0 || sequence > ranges[i].Last, $"command {sequence} of session {session} is recorded twice");
 
-        bool joinsLeft = i >= 0 && runs[i].Last + 1 == sequence;
-        bool joinsRight = i + 1 < runs.Count && runs[i + 1].First == sequence + 1;
+        bool joinsLeft = i >= 0 && ranges[i].Last + 1 == sequence;
+        bool joinsRight = i + 1 < ranges.Count && ranges[i + 1].First == sequence + 1;
         switch (joinsLeft, joinsRight)
         {
             case (true, true):
-                runs[i] = new(runs[i].First, runs[i + 1].Last, index);
-                runs.RemoveAt(i + 1);
+                ranges[i] = new(ranges[i].First, ranges[i + 1].Last, index);
+                ranges.RemoveAt(i + 1);
                 break;
-            case (true, false): runs[i] = new(runs[i].First, sequence, index); break;
-            case (false, true): runs[i + 1] = new(sequence, runs[i + 1].Last, index); break;
-            default: runs.Insert(i + 1, new(sequence, sequence, index)); break;
+            case (true, false): ranges[i] = new(ranges[i].First, sequence, index); break;
+            case (false, true): ranges[i + 1] = new(sequence, ranges[i + 1].Last, index); break;
+            default: ranges.Insert(i + 1, new(sequence, sequence, index)); break;
         }
     }
 
     /// <summary>Drops the ranges that no entry after <paramref name="index"/> has extended.</summary>
-    public void ForgetThrough(LogIndex index)
+    public void PruneThrough(LogIndex index)
     {
         List<ulong>? emptied = null;
-        foreach ((ulong session, List<Run> runs) in _sessions)
+        foreach ((ulong session, List<SequenceRange> ranges) in _sessions)
         {
-            runs.RemoveAll(run => run.LastIndex <= index);
-            if (runs.Count == 0) { (emptied ??= []).Add(session); }
+            ranges.RemoveAll(range => range.LastIndex <= index);
+            if (ranges.Count == 0) { (emptied ??= []).Add(session); }
         }
 
         foreach (ulong session in emptied ?? []) { _sessions.Remove(session); }
-        _lastRuns = null;
+        _cachedRanges = null;
     }
 
     /// <summary>Empties the table.</summary>
     public void Clear()
     {
         _sessions.Clear();
-        _lastRuns = null;
+        _cachedRanges = null;
     }
 
-    private List<Run>? RunsOf(ulong session)
+    private List<SequenceRange>? RangesOf(ulong session)
     {
-        if (_lastRuns is not null && _lastSession == session) { return _lastRuns; }
-        if (!_sessions.TryGetValue(session, out List<Run>? runs)) { return null; }
-        _lastSession = session;
-        _lastRuns = runs;
-        return runs;
+        if (_cachedRanges is not null && _cachedSession == session) { return _cachedRanges; }
+        if (!_sessions.TryGetValue(session, out List<SequenceRange>? ranges)) { return null; }
+        _cachedSession = session;
+        _cachedRanges = ranges;
+        return ranges;
     }
 
-    private readonly record struct Run(ulong First, ulong Last, LogIndex LastIndex);
+    private readonly record struct SequenceRange(ulong First, ulong Last, LogIndex LastIndex);
 }

@@ -19,8 +19,8 @@ internal sealed class UnsentRequests(PendingRequests pending)
     /// <summary>Queues a request that has just got its sequence number, and links it to its predecessor.</summary>
     public void AddNew(ProposeRequest request)
     {
-        (request.After, request.Successor, request.IsParked) = (request.Order?.Last ?? 0, 0, false);
-        request.Order?.Last = request.Sequence;
+        (request.Predecessor, request.Successor, request.IsParked) = (request.Order?.LastSequence ?? 0, 0, false);
+        request.Order?.LastSequence = request.Sequence;
         PredecessorOf(request)?.Successor = request.Sequence;
         Add(request);
     }
@@ -36,13 +36,13 @@ internal sealed class UnsentRequests(PendingRequests pending)
     /// <summary>Dequeues the next request that may be sent now, and marks it as sent.</summary>
     /// <param name="leaderKeepsOrder">False: an ordered request waits until its predecessor is applied.</param>
     /// <param name="request">The request.</param>
-    public bool TryTake(bool leaderKeepsOrder, [NotNullWhen(true)] out ProposeRequest? request)
+    public bool TryDequeue(bool leaderKeepsOrder, [NotNullWhen(true)] out ProposeRequest? request)
     {
         while (_queue.TryDequeue(out request))
         {
             request.IsQueued = false;
             if (pending.Find(request.Sequence) != request) { continue; }
-            if (request.After != 0 && !MayFollow(request, leaderKeepsOrder)) { continue; }
+            if (request.Predecessor != 0 && !CheckPredecessor(request, leaderKeepsOrder)) { continue; }
             request.WasSent = true;
             if (pending.Find(request.Successor) is { } successor) { Add(successor); }
             return true;
@@ -52,21 +52,21 @@ internal sealed class UnsentRequests(PendingRequests pending)
     }
 
     /// <summary>The request's command was applied, so its successor depends on nothing any more.</summary>
-    public void Applied(ProposeRequest request)
+    public void OnApplied(ProposeRequest request)
     {
         if (request.Order is not { } order) { return; }
-        if (order.Last == request.Sequence) { order.Last = 0; }
-        pending.Find(request.Successor)?.After = 0;
+        if (order.LastSequence == request.Sequence) { order.LastSequence = 0; }
+        pending.Find(request.Successor)?.Predecessor = 0;
     }
 
     /// <summary>The request is no longer pending, so its successor stops waiting for it.</summary>
-    public void Removed(ProposeRequest request)
+    public void OnRemoved(ProposeRequest request)
     {
         if (pending.Find(request.Successor) is { IsParked: true } successor) { Add(successor); }
     }
 
     // Returns true if the request may be sent now. It is rejected if its predecessor failed and it was never sent.
-    private bool MayFollow(ProposeRequest request, bool leaderKeepsOrder)
+    private bool CheckPredecessor(ProposeRequest request, bool leaderKeepsOrder)
     {
         if (PredecessorOf(request) is { } predecessor)
         {
@@ -76,12 +76,12 @@ internal sealed class UnsentRequests(PendingRequests pending)
 
         // The predecessor has failed. A request that was sent before may be in the log, so it waits for its deadline.
         if (request.WasSent) { return leaderKeepsOrder; }
-        pending.Take(request.Sequence);
-        Removed(request);
+        pending.Remove(request.Sequence);
+        OnRemoved(request);
         request.Reject(RequestOutcome.NoLeader);
         return false;
     }
 
     private ProposeRequest? PredecessorOf(ProposeRequest request) =>
-        pending.Find(request.After) is { } found && found.Order == request.Order ? found : null;
+        pending.Find(request.Predecessor) is { } found && found.Order == request.Order ? found : null;
 }

@@ -7,13 +7,13 @@ namespace Quorate.Replication;
 /// the round began. Two readings of this node's own clock therefore bound the staleness of a view, regardless of other
 /// clocks.
 /// </summary>
-/// <param name="askedAt">
+/// <param name="requestedAt">
 /// When the round began, or up to a tick earlier; see <see cref="ShardLoop.Milliseconds"/>.
 /// </param>
 /// <param name="index">The read index.</param>
-internal sealed class ReadProof(long askedAt, LogIndex index)
+internal sealed class ReadProof(long requestedAt, LogIndex index)
 {
-    public long AskedAt { get; } = askedAt;
+    public long RequestedAt { get; } = requestedAt;
 
     public LogIndex Index { get; } = index;
 

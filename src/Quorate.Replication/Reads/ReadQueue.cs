@@ -54,14 +54,14 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
 
         request.DeadlineTick = replica.RequestTick + loop.Config.RequestTicks;
         request.Served = default;
-        if (TryWaitForState(request)) { return; }
+        if (TryQueueSessionRead(request)) { return; }
         NewReads.Add(request);
         _waitingReads++;
         replica.MarkDirty();
     }
 
     /// <summary>Begins a round without a reader, to refresh <see cref="LastRound"/>.</summary>
-    public void Renew() => Read(new Renewal { Shard = replica.Shard });
+    public void RefreshReadProof() => Read(new ProofRefreshRequest { Shard = replica.Shard });
 
     /// <summary>Asks Raft for a read index on behalf of all new reads.</summary>
     public void BeginRound()
@@ -69,7 +69,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         if (NewReads.Count == 0 || (raft.Leader.IsNone && raft.Role != Role.Leader)) { return; }
         Invariant.Holds(_spareRound is not { Requests.Count: > 0 }, $"a served round still has reads");
         LastContext = unchecked(LastContext + 1);
-        (_nextRound.Context, _nextRound.AskedTick, _nextRound.AskedAt, _nextRound.Index) =
+        (_nextRound.Context, _nextRound.RequestedTick, _nextRound.RequestedAt, _nextRound.Index) =
             (LastContext, loop.Now, loop.Milliseconds, null);
         _rounds.Add(_nextRound);
         _nextRound = _spareRound ?? new();
@@ -78,13 +78,13 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     }
 
     /// <summary>Records the read indexes that Raft has confirmed, and serves the reads that are ready.</summary>
-    public void TakeReadStates(in Ready ready)
+    public void HandleReadStates(in Ready ready)
     {
         foreach (ReadState state in ready.Reads)
         {
             if (FindRound(state.Context) is not { } round) { continue; }
             round.Index ??= state.Index;
-            LastRound = Newer(LastRound, round);
+            LastRound = NewerProof(LastRound, round);
         }
 
         foreach (ulong context in ready.DroppedReads)
@@ -92,7 +92,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
             // Retry after a heartbeat interval: there is no leader, or it cannot answer yet.
             if (FindRound(context) is { Index: null } round)
             {
-                round.AskedTick = loop.Now - ReadRetryTicks + loop.Config.Raft.HeartbeatTicks;
+                round.RequestedTick = loop.Now - ReadRetryTicks + loop.Config.Raft.HeartbeatTicks;
             }
         }
 
@@ -100,8 +100,10 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     }
 
     // One proof per tick is enough, because all rounds of a tick have the same start time.
-    private static ReadProof Newer(ReadProof? known, ReadRound round) =>
-        known is not null && known.AskedAt >= round.AskedAt ? known : new(round.AskedAt, round.Index!.Value);
+    private static ReadProof NewerProof(ReadProof? current, ReadRound round) =>
+        current is not null && current.RequestedAt >= round.RequestedAt
+            ? current
+            : new(round.RequestedAt, round.Index!.Value);
 
     private ReadRound? FindRound(ulong context)
     {
@@ -129,7 +131,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
             }
 
             _rounds.RemoveAt(i);
-            LastServedRound = Newer(LastServedRound, round);
+            LastServedRound = NewerProof(LastServedRound, round);
             _waitingReads -= round.Requests.Count;
             foreach (ReadRequest request in round.Requests)
             {
@@ -149,17 +151,17 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     public void Tick()
     {
         if (loop.Config.VerifiesCounters) { Verify(); }
-        bool isLate = false;
+        bool isRetryDue = false;
         foreach (ReadRound round in _rounds)
         {
-            isLate |= round.Index is null && loop.Now - round.AskedTick >= ReadRetryTicks;
+            isRetryDue |= round.Index is null && loop.Now - round.RequestedTick >= ReadRetryTicks;
         }
 
-        if (isLate || replica.Buggify("ask-again")) { Retry(); }
-        foreach (ReadRound round in _rounds) { FailLate(round.Requests); }
+        if (isRetryDue || replica.Buggify("ask-again")) { Retry(); }
+        foreach (ReadRound round in _rounds) { FailExpired(round.Requests); }
         _rounds.RemoveAll(round => round.Requests.Count == 0);
         TickSessionReads();
-        FailLate(NewReads);
+        FailExpired(NewReads);
     }
 
     /// <summary>Merges all unanswered rounds into the next one. A later read index is also valid for them.</summary>
@@ -168,7 +170,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         foreach (ReadRound round in _rounds)
         {
             if (round.Index is not null) { continue; }
-            Probes.ReadAgain.Hit();
+            Probes.ReadIndexRetried.Hit();
             NewReads.AddRange(round.Requests);
         }
 
@@ -182,17 +184,17 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         Invariant.Holds(reads == _waitingReads, $"found {reads} waiting reads, kept {_waitingReads}");
     }
 
-    private void FailLate(List<ReadRequest> requests)
+    private void FailExpired(List<ReadRequest> requests)
     {
         if (requests.Count == 0) { return; }
-        int late = requests.RemoveAll(request =>
+        int expiredCount = requests.RemoveAll(request =>
         {
             if (request.DeadlineTick > replica.RequestTick) { return false; }
-            Probes.ReadLate.Hit();
+            Probes.ReadTimedOut.Hit();
             request.Complete(raft.Leader.IsNone ? RequestOutcome.NoLeader : RequestOutcome.Unknown, null);
             return true;
         });
-        _waitingReads -= late;
+        _waitingReads -= expiredCount;
     }
 
     /// <summary>Fails all reads, because the replica closes.</summary>
@@ -209,7 +211,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
 
     // Returns false if the read needs ReadIndex: it is no session read, or the local state cannot be compared with the
     // session's position.
-    private bool TryWaitForState(ReadRequest request)
+    private bool TryQueueSessionRead(ReadRequest request)
     {
         if (request.Level.Kind != ReadKind.Session || replica.IsHalted || replica.IsBlank) { return false; }
         if (replica.IsBehindRestore) { return false; }
@@ -228,7 +230,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         using IReadView view = replica.Engine.OpenReadView();
         _waitingReads -= _sessionReads.RemoveAll(request =>
         {
-            if (!HasSeen(request, view)) { return false; }
+            if (!SatisfiesSession(request, view)) { return false; }
             request.Clock = clock.Estimate;
             request.Served = new(ReadKind.Session, 0);
             request.Complete(RequestOutcome.Done, replica.Engine.OpenReadView());
@@ -236,13 +238,13 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         });
     }
 
-    private bool HasSeen(ReadRequest request, IReadView view)
+    private bool SatisfiesSession(ReadRequest request, IReadView view)
     {
         try
         {
-            return request.Level.IsIn(view, replica.Shard, loop.Keyspaces);
+            return request.Level.IsSatisfiedBy(view, replica.Shard, loop.Keyspaces);
         }
-        catch (Exception refusal) when (refusal is DiskException or CorruptFileException)
+        catch (Exception error) when (error is DiskException or CorruptFileException)
         {
             return false; // The read itself will hit the same error, and report it.
         }
@@ -251,11 +253,15 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     // Session reads that have waited long enough fall back to ReadIndex. The list is ordered by that deadline.
     private void TickSessionReads()
     {
-        int late = 0;
-        while (late < _sessionReads.Count && _sessionReads[late].FallbackTick <= loop.Now) { late++; }
-        if (late == 0) { return; }
-        NewReads.AddRange(_sessionReads[..late]);
-        _sessionReads.RemoveRange(0, late);
+        int expiredCount = 0;
+        while (expiredCount < _sessionReads.Count && _sessionReads[expiredCount].FallbackTick <= loop.Now)
+        {
+            expiredCount++;
+        }
+
+        if (expiredCount == 0) { return; }
+        NewReads.AddRange(_sessionReads[..expiredCount]);
+        _sessionReads.RemoveRange(0, expiredCount);
     }
 
     private sealed class ReadRound
@@ -264,14 +270,14 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
 
         public ulong Context { get; set; }
 
-        public long AskedTick { get; set; }
+        public long RequestedTick { get; set; }
 
-        public long AskedAt { get; set; }
+        public long RequestedAt { get; set; }
 
         public LogIndex? Index { get; set; }
     }
 
-    private sealed class Renewal : ReadRequest
+    private sealed class ProofRefreshRequest : ReadRequest
     {
         public override void Complete(RequestOutcome outcome, IReadView? view) => view?.Dispose();
     }

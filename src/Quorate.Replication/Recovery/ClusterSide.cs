@@ -14,9 +14,9 @@ namespace Quorate.Replication;
 /// <param name="Cluster">The cluster.</param>
 /// <param name="Node">The member that reports this.</param>
 /// <param name="Members">The members on its side, including itself.</param>
-/// <param name="GivenUp">The members that this side declared lost.</param>
+/// <param name="DeclaredLost">The members that this side declared lost.</param>
 internal sealed record ClusterSide(
-    ClusterId Cluster, NodeId Node, ImmutableArray<NodeId> Members, ImmutableArray<KnownMember> GivenUp)
+    ClusterId Cluster, NodeId Node, ImmutableArray<NodeId> Members, ImmutableArray<KnownMember> DeclaredLost)
 {
     private const byte Format = 1;
 
@@ -27,14 +27,14 @@ internal sealed record ClusterSide(
         (byte format, ClusterId cluster, NodeId node) = (reader.U8(), new(reader.U64()), new(reader.U64()));
         var members = new NodeId[reader.Count(bytes.Length / sizeof(ulong))];
         for (int i = 0; i < members.Length; i++) { members[i] = new(reader.U64()); }
-        List<KnownMember> givenUp = [];
+        List<KnownMember> lost = [];
         while (reader.Remaining > 0 && !reader.Failed)
         {
-            givenUp.Add(new(new(reader.U64()), reader.VarInt(), reader.Text().ReplaceLineEndings(" ")));
+            lost.Add(new(new(reader.U64()), reader.VarInt(), reader.Text().ReplaceLineEndings(" ")));
         }
 
         bool isValid = format == Format && reader.AtEnd && node != NodeId.None;
-        return isValid ? new(cluster, node, [.. members], [.. givenUp]) : null;
+        return isValid ? new(cluster, node, [.. members], [.. lost]) : null;
     }
 
     /// <summary>Encodes the record.</summary>
@@ -46,10 +46,10 @@ internal sealed record ClusterSide(
         writer.U64(Node.Value);
         writer.VarUInt((ulong)Members.Length);
         foreach (NodeId member in Members) { writer.U64(member.Value); }
-        foreach (KnownMember member in GivenUp)
+        foreach (KnownMember member in DeclaredLost)
         {
             writer.U64(member.Id.Value);
-            writer.VarInt(member.GivenUpAt);
+            writer.VarInt(member.DeclaredLostAt);
             writer.Text(member.PeerUrls);
         }
 
@@ -57,19 +57,20 @@ internal sealed record ClusterSide(
     }
 
     /// <summary>True if this side declared the member lost.</summary>
-    public bool HasGivenUp(NodeId member) => GivenUp.Any(one => one.Id == member);
+    public bool HasDeclaredLost(NodeId member) => DeclaredLost.Any(lost => lost.Id == member);
 
     /// <summary>
     /// True if this member must stop because the other side declared it lost. If each side declared the other lost, the
     /// side that declared fewer members lost continues, or else the one that recovered first. Both sides compute the
     /// same result.
     /// </summary>
-    public bool YieldsTo(ClusterSide other) => other.Cluster == Cluster && other.HasGivenUp(Node)
+    public bool YieldsTo(ClusterSide other) => other.Cluster == Cluster && other.HasDeclaredLost(Node)
         && other.RankAgainst(this).CompareTo(RankAgainst(other)) < 0;
 
     // Current member counts are ignored, because a member that joins or leaves could make both sides stop. Only lost
     // members that are on the other side are compared. The two sides share none of those, so the id breaks every tie.
-    private (int Losses, long Time, ulong Id) RankAgainst(ClusterSide other) => GivenUp
-        .Where(one => other.Members.Contains(one.Id)).Select(one => (GivenUp.Length, one.GivenUpAt, one.Id.Value))
+    private (int Losses, long Time, ulong Id) RankAgainst(ClusterSide other) => DeclaredLost
+        .Where(lost => other.Members.Contains(lost.Id)).Select(
+            lost => (DeclaredLost.Length, lost.DeclaredLostAt, lost.Id.Value))
         .DefaultIfEmpty((int.MaxValue, 0L, 0UL)).Min();
 }

@@ -9,21 +9,21 @@ namespace Quorate.Replication;
 /// exists only on members that took part in such a recovery, or learned of one.
 /// </summary>
 /// <param name="Members">The members that this one has declared lost. Each has a line "member ID".</param>
-/// <param name="By">
+/// <param name="ReportedBy">
 /// The member that reported that this member itself was declared lost, or none. It is stored in a line "by ID".
 /// </param>
-internal sealed record GivenUpFile(ImmutableSortedSet<NodeId> Members, NodeId By)
+internal sealed record LostMembersFile(ImmutableSortedSet<NodeId> Members, NodeId ReportedBy)
 {
     private const string FileName = "given-up";
     private const string Format = "quorate-given-up 1";
 
     /// <summary>Reads the file, if there is one.</summary>
     /// <exception cref="CorruptFileException">The file is corrupt.</exception>
-    public static GivenUpFile Read(IFileSystem files)
+    public static LostMembersFile Read(IFileSystem files)
     {
-        var found = new GivenUpFile([], NodeId.None);
+        var found = new LostMembersFile([], NodeId.None);
         if (!files.Exists(FileName)) { return found; }
-        string[] lines = CheckedText.Read(files, FileName);
+        string[] lines = ChecksummedTextFile.Read(files, FileName);
         if (lines[0] != Format)
         {
             throw new WrongDataDirectoryException(
@@ -34,8 +34,8 @@ internal sealed record GivenUpFile(ImmutableSortedSet<NodeId> Members, NodeId By
         {
             found = line.Split(' ') switch
             {
-                ["member", var id] when TryParse(id, out NodeId node) => new(found.Members.Add(node), found.By),
-                ["by", var id] when TryParse(id, out NodeId node) => found with { By = node },
+                ["member", var id] when TryParse(id, out NodeId node) => new(found.Members.Add(node), found.ReportedBy),
+                ["by", var id] when TryParse(id, out NodeId node) => found with { ReportedBy = node },
                 _ => throw new CorruptFileException(FileName, 0, $"'{line}' does not name a member"),
             };
         }
@@ -48,8 +48,8 @@ internal sealed record GivenUpFile(ImmutableSortedSet<NodeId> Members, NodeId By
     public void Write(IFileSystem files)
     {
         List<string> lines = [Format, .. Members.Select(static member => Line("member", member))];
-        if (By != NodeId.None) { lines.Add(Line("by", By)); }
-        CheckedText.Write(files, FileName, lines);
+        if (ReportedBy != NodeId.None) { lines.Add(Line("by", ReportedBy)); }
+        ChecksummedTextFile.Write(files, FileName, lines);
     }
 
     private static string Line(string word, NodeId node) =>

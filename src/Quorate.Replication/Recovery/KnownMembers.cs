@@ -6,11 +6,11 @@ namespace Quorate.Replication;
 
 /// <summary>A present or former member of the cluster.</summary>
 /// <param name="Id">The member.</param>
-/// <param name="GivenUpAt">
+/// <param name="DeclaredLostAt">
 /// The Unix time in milliseconds at which a forced recovery declared it lost; 0 if none has.
 /// </param>
 /// <param name="PeerUrls">Its last known peer addresses, separated by spaces; empty if they are unknown.</param>
-public sealed record KnownMember(NodeId Id, long GivenUpAt, string PeerUrls);
+public sealed record KnownMember(NodeId Id, long DeclaredLostAt, string PeerUrls);
 
 /// <summary>
 /// The file "known-members", which keeps the addresses of members after their removal. Each line has the fields of a
@@ -33,7 +33,11 @@ public sealed class KnownMembers
         _files = files;
         try
         {
-            if (!files.Exists(FileName) || CheckedText.Read(files, FileName) is not [Format, .. var lines]) { return; }
+            if (!files.Exists(FileName) || ChecksummedTextFile.Read(files, FileName) is not [Format, .. var lines])
+            {
+                return;
+            }
+
             All = _saved = [.. lines.Select(static line => line.Split(' ', 3))
                 .Select(static words => new KnownMember(new(Hex(words[0])), (long)Hex(words[1]), words[2]))];
         }
@@ -49,17 +53,18 @@ public sealed class KnownMembers
     /// <summary>
     /// Merges information about a member. The earliest time of loss and the latest address are kept.
     /// </summary>
-    public void Note(KnownMember member)
+    public void Merge(KnownMember member)
     {
-        if (All.Find(one => one.Id == member.Id) is not { } old)
+        if (All.Find(known => known.Id == member.Id) is not { } old)
         {
             All = All.Add(member);
             return;
         }
 
-        bool isEarlier = member.GivenUpAt != 0 && (old.GivenUpAt == 0 || member.GivenUpAt < old.GivenUpAt);
+        bool isEarlier =
+            member.DeclaredLostAt != 0 && (old.DeclaredLostAt == 0 || member.DeclaredLostAt < old.DeclaredLostAt);
         var merged = new KnownMember(
-            old.Id, (isEarlier ? member : old).GivenUpAt, (member.PeerUrls.Length > 0 ? member : old).PeerUrls);
+            old.Id, (isEarlier ? member : old).DeclaredLostAt, (member.PeerUrls.Length > 0 ? member : old).PeerUrls);
         if (merged != old) { All = All.Replace(old, merged); }
     }
 
@@ -69,10 +74,11 @@ public sealed class KnownMembers
     public void Save(ImmutableArray<NodeId> present)
     {
         if (All == _saved) { return; }
-        All = All.RemoveRange(All.Where(one => one.GivenUpAt == 0 && !present.Contains(one.Id)).SkipLast(MaxRemoved));
+        All = All.RemoveRange(
+            All.Where(known => known.DeclaredLostAt == 0 && !present.Contains(known.Id)).SkipLast(MaxRemoved));
         try
         {
-            CheckedText.Write(_files, FileName, [Format, .. All.Select(Line)]);
+            ChecksummedTextFile.Write(_files, FileName, [Format, .. All.Select(Line)]);
             _saved = All;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -83,5 +89,6 @@ public sealed class KnownMembers
 
     private static ulong Hex(string word) => ulong.Parse(word, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
 
-    private static string Line(KnownMember member) => $"{member.Id.Value:x} {member.GivenUpAt:x} {member.PeerUrls}";
+    private static string Line(
+        KnownMember member) => $"{member.Id.Value:x} {member.DeclaredLostAt:x} {member.PeerUrls}";
 }

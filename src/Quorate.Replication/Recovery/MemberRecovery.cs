@@ -12,66 +12,66 @@ internal sealed class MemberRecovery(NodeCore node)
 {
     private readonly SortedDictionary<NodeId, long> _notifiedTick = [];
 
-    private ImmutableSortedSet<NodeId> GivenUp => Record.Members;
+    private ImmutableSortedSet<NodeId> LostMembers => LostRecord.Members;
 
-    private GivenUpFile Record
+    private LostMembersFile LostRecord
     {
-        get => node.View.GivenUp;
-        set => node.Publish(node.View with { GivenUp = value });
+        get => node.View.LostMembers;
+        set => node.Publish(node.View with { LostMembers = value });
     }
 
     /// <summary>If the peer was declared lost, notifies it of that, at most once per heartbeat interval.</summary>
-    public void Notify(NodeId peer)
+    public void NotifyIfLost(NodeId peer)
     {
         bool isRecent = _notifiedTick.TryGetValue(peer, out long tick) &&
             node.Now - tick < node.Config.Raft.HeartbeatTicks;
-        if (isRecent || !GivenUp.Contains(peer)) { return; }
+        if (isRecent || !LostMembers.Contains(peer)) { return; }
         _notifiedTick[peer] = node.Now;
-        node.Peers.SendGivenUp(peer, [.. GivenUp]);
+        node.Peers.SendDeclaredLost(peer, [.. LostMembers]);
     }
 
     /// <summary>
     /// Merges another member's list of lost members. If this member is on the list, it records that and stops.
     /// Otherwise it fences them too, which is how members that join later learn of the fence.
     /// </summary>
-    /// <param name="by">The member that sent the list. The list is ignored if that member is fenced.</param>
+    /// <param name="reporter">The member that sent the list. The list is ignored if that member is fenced.</param>
     /// <param name="members">The lost members.</param>
-    public void LearnGivenUp(NodeId by, ImmutableArray<NodeId> members)
+    public void MergeLostMembers(NodeId reporter, ImmutableArray<NodeId> members)
     {
-        if (node.View.Fences(by) || by == NodeId.None) { return; }
+        if (node.View.IsFenced(reporter) || reporter == NodeId.None) { return; }
         if (!members.Contains(node.Config.Node))
         {
-            _ = GiveUp(members); // If the disk is full, this member learns the list again after its next start.
+            _ = DeclareLost(members); // If the disk is full, this member learns the list again after its next start.
             return;
         }
 
-        Yield(by, members);
+        StopAsLost(reporter, members);
     }
 
     /// <summary>
     /// Records that this member was declared lost, notifies the other members that must stop, and begins to stop.
     /// </summary>
-    /// <param name="by">
+    /// <param name="reporter">
     /// A member of the part of the cluster that continues. This member may have declared it lost in a separate
     /// recovery.
     /// </param>
     /// <param name="members">The members that must stop.</param>
-    public void Yield(NodeId by, ImmutableArray<NodeId> members)
+    public void StopAsLost(NodeId reporter, ImmutableArray<NodeId> members)
     {
-        if (Record.By != NodeId.None) { return; }
-        Record = Record with { By = by };
-        _ = TryWrite(Record);
+        if (LostRecord.ReportedBy != NodeId.None) { return; }
+        LostRecord = LostRecord with { ReportedBy = reporter };
+        _ = TryWrite(LostRecord);
 
         // The survivors may not reach the other lost members.
-        foreach (NodeId other in members.Where(other => other != node.Config.Node && other != by))
+        foreach (NodeId other in members.Where(other => other != node.Config.Node && other != reporter))
         {
-            node.Peers.SendGivenUp(other, members);
+            node.Peers.SendDeclaredLost(other, members);
         }
 
         node.BeginStop();
         node.ReportAlarming(
-            default, NodeEvent.GivenUp,
-            $"by={by.Value:x} reason=\"the cluster was recovered without this member, which must not serve again\"");
+            default, NodeEvent.DeclaredLost,
+            $"by={reporter.Value:x} reason=\"the cluster was recovered without this member, which must not serve again\"");
     }
 
     /// <summary>See <see cref="NodeCore.Recover"/>.</summary>
@@ -80,52 +80,56 @@ internal sealed class MemberRecovery(NodeCore node)
         NodeId self = node.Config.Node;
         if (order.Member != self) { return $"the order is for {order.Member}, but this is {self}"; }
         if (node.IsStopping) { return $"{self} is stopping"; }
-        if (order.GiveUp.Contains(self)) { return $"{self} cannot give itself up"; }
-        if (GiveUp(order.GiveUp) is { } refusal) { return refusal; }
-        if (order.Seals) { node.Standby.Seal(order.QuiescentStateHash, order.Survivors); }
+        if (order.DeclareLost.Contains(self)) { return $"{self} cannot give itself up"; }
+        if (DeclareLost(order.DeclareLost) is { } error) { return error; }
+        if (order.MustSeal) { node.Standby.Seal(order.QuiescentStateHash, order.Survivors); }
         foreach (ShardId shard in order.Rebuild) { node.Reconciler.Rebuild(shard); }
-        foreach (ShardId shard in order.Waive) { node.Find(shard)?.Recovery.WaivePromises(); }
+        foreach (ShardId shard in order.WaivePromises) { node.Find(shard)?.Recovery.WaivePromises(); }
         foreach (ForcedElection election in order.Elections)
         {
-            if (node.Find(election.Shard)?.Recovery.Force(election) != true) { continue; }
+            if (node.Find(election.Shard)?.Recovery.ForceElection(election) != true) { continue; }
             string voters = string.Join(',', election.Voters.Select(static voter => voter.Replica));
             node.Report(election.Shard, "shard-forced", $"term={election.Term} voters={voters}");
         }
 
-        if (node.Find(node.Map.Keeper) is not { } keeper) { return null; }
+        if (node.Find(node.Map.MapShard) is not { } mapReplica) { return null; }
         foreach (PlacementChange.Reinstate change in order.Reinstate)
         {
             ReadOnlyMemory<byte> command = HostCommand.Reinstate(change);
-            keeper.Propose(new HostRequest(static _ => { }) { Shard = keeper.Shard, Command = command });
+            mapReplica.Propose(new HostRequest(static _ => { }) { Shard = mapReplica.Shard, Command = command });
         }
 
-        foreach (NodeId member in order.Expel.Where(GivenUp.Contains)) { keeper.MemberChanges.Expel(member); }
+        foreach (NodeId member in order.RemoveMembers.Where(LostMembers.Contains))
+        {
+            mapReplica.MemberChanges.RemoveLostMember(member);
+        }
+
         return null;
     }
 
-    private string? GiveUp(ImmutableArray<NodeId> members)
+    private string? DeclareLost(ImmutableArray<NodeId> members)
     {
-        NodeId[] added = [.. members.Except(GivenUp)];
+        NodeId[] added = [.. members.Except(LostMembers)];
         if (added.Length == 0) { return null; }
-        GivenUpFile next = Record with { Members = GivenUp.Union(added) };
+        LostMembersFile next = LostRecord with { Members = LostMembers.Union(added) };
         if (TryWrite(next) is { } failure) { return $"{node.Config.Node} cannot write to its disk: {failure}"; }
-        Record = next;
+        LostRecord = next;
         string names = string.Join(',', added.Select(static member => $"{member.Value:x}"));
         node.Report(default, "members-given-up", $"members={names}");
         foreach (NodeId member in added) { node.Disconnected(member); }
         return null;
     }
 
-    private string? TryWrite(GivenUpFile file)
+    private string? TryWrite(LostMembersFile file)
     {
         try
         {
             file.Write(node.Files);
             return null;
         }
-        catch (DiskException refusal) when (FileJob.IsSurvivable(refusal))
+        catch (DiskException error) when (FileJob.IsTransient(error))
         {
-            return refusal.Message;
+            return error.Message;
         }
     }
 }

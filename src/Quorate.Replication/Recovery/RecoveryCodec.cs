@@ -21,41 +21,41 @@ internal static class RecoveryCodec
 
     private delegate T Reader<T>(ref ByteReader reader);
 
-    public static byte[] Encode(RecoverySurvey survey)
+    public static byte[] Encode(RecoveryReport report)
     {
         var writer = new ByteWriter();
         writer.U8(Format);
-        writer.U64(survey.Member.Value);
-        Write(writer, survey.Hears);
-        Write(writer, survey.GivenUp);
-        writer.VarUInt(survey.Keeper.Value);
-        writer.VarUInt(survey.MapApplied.Value);
-        writer.VarUInt(survey.NextReplica.Value);
-        HostRecords.WritePlaces(writer, survey.ClusterGroupVoters);
-        WriteList(writer, survey.Map, Write);
-        WriteList(writer, survey.Replicas, Write);
-        if (survey.Standby != StandbyState.None) { writer.U8((byte)survey.Standby); }
-        if (!survey.Rebuildable.IsEmpty || survey.Region is not null) { WriteShards(writer, survey.Rebuildable); }
-        if (survey.Region is { } region)
+        writer.U64(report.Member.Value);
+        Write(writer, report.ReachablePeers);
+        Write(writer, report.DeclaredLost);
+        writer.VarUInt(report.MapShard.Value);
+        writer.VarUInt(report.MapApplied.Value);
+        writer.VarUInt(report.NextReplica.Value);
+        HostRecords.WriteChangeContext(writer, report.ClusterGroupVoters);
+        WriteList(writer, report.Map, Write);
+        WriteList(writer, report.Replicas, Write);
+        if (report.Standby != StandbyState.None) { writer.U8((byte)report.Standby); }
+        if (!report.Rebuildable.IsEmpty || report.Region is not null) { WriteShards(writer, report.Rebuildable); }
+        if (report.Region is { } region)
         {
             WriteList(writer, region.Shards, Write);
             Write(writer, region.FullMembers);
-            writer.Bool(region.IsDivided);
+            writer.Bool(region.HasPartialMembers);
             writer.U64(region.QuiescentStateHash);
         }
 
         return writer.ToArray();
     }
 
-    public static RecoverySurvey? DecodeSurvey(ReadOnlySpan<byte> bytes)
+    public static RecoveryReport? DecodeReport(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
         if (reader.U8() != Format) { return null; }
-        var survey = new RecoverySurvey(new NodeId(reader.U64()))
+        var report = new RecoveryReport(new NodeId(reader.U64()))
         {
-            Hears = ReadNodes(ref reader),
-            GivenUp = ReadNodes(ref reader),
-            Keeper = new(reader.VarUInt()),
+            ReachablePeers = ReadNodes(ref reader),
+            DeclaredLost = ReadNodes(ref reader),
+            MapShard = new(reader.VarUInt()),
             MapApplied = new(reader.VarUInt()),
             NextReplica = new(reader.VarUInt()),
             ClusterGroupVoters = ReadPlaces(ref reader),
@@ -67,9 +67,9 @@ internal static class RecoveryCodec
                 ? new(ReadList(ref reader, ReadRegionShard), ReadNodes(ref reader), reader.Bool(), reader.U64())
                 : null,
         };
-        bool isValid = survey.Replicas.All(replica =>
-            replica.Place.Node == survey.Member && replica.Term.Value < MaxTerm && !replica.Memberships.IsEmpty);
-        return reader.AtEnd && isValid ? survey : null;
+        bool isValid = report.Replicas.All(replica =>
+            replica.Place.Node == report.Member && replica.Term.Value < MaxTerm && !replica.Memberships.IsEmpty);
+        return reader.AtEnd && isValid ? report : null;
     }
 
     public static byte[] Encode(RecoveryOrder order)
@@ -77,12 +77,12 @@ internal static class RecoveryCodec
         var writer = new ByteWriter();
         writer.U8(Format);
         writer.U64(order.Member.Value);
-        Write(writer, order.GiveUp);
-        WriteShards(writer, order.Waive);
+        Write(writer, order.DeclareLost);
+        WriteShards(writer, order.WaivePromises);
         WriteList(writer, order.Elections, Write);
         WriteList(writer, order.Reinstate, Write);
-        Write(writer, order.Expel);
-        if (order.Seals || !order.Rebuild.IsEmpty) { writer.Bool(order.Seals); }
+        Write(writer, order.RemoveMembers);
+        if (order.MustSeal || !order.Rebuild.IsEmpty) { writer.Bool(order.MustSeal); }
         if (!order.Rebuild.IsEmpty || !order.Survivors.IsEmpty) { WriteShards(writer, order.Rebuild); }
         if (!order.Survivors.IsEmpty)
         {
@@ -99,17 +99,17 @@ internal static class RecoveryCodec
         if (reader.U8() != Format) { return null; }
         var order = new RecoveryOrder(new NodeId(reader.U64()))
         {
-            GiveUp = ReadNodes(ref reader),
-            Waive = ReadShards(ref reader),
+            DeclareLost = ReadNodes(ref reader),
+            WaivePromises = ReadShards(ref reader),
             Elections = ReadList(ref reader, ReadElection),
             Reinstate = ReadList(ref reader, ReadReinstate),
-            Expel = ReadNodes(ref reader),
-            Seals = reader.Remaining > 0 && reader.Bool(),
+            RemoveMembers = ReadNodes(ref reader),
+            MustSeal = reader.Remaining > 0 && reader.Bool(),
             Rebuild = reader.Remaining > 0 ? ReadShards(ref reader) : [],
             QuiescentStateHash = reader.Remaining > 0 ? reader.U64() : 0,
             Survivors = reader.Remaining > 0 ? ReadNodes(ref reader) : [],
         };
-        return reader.AtEnd && !order.GiveUp.Contains(NodeId.None) && order.Elections.All(IsValid) ? order : null;
+        return reader.AtEnd && !order.DeclareLost.Contains(NodeId.None) && order.Elections.All(IsValid) ? order : null;
     }
 
     public static void Write(ByteWriter writer, ImmutableArray<NodeId> nodes) =>
@@ -121,7 +121,7 @@ internal static class RecoveryCodec
     public static void Write(ByteWriter writer, PlacementChange.Reinstate change)
     {
         writer.VarUInt(change.Shard.Value);
-        writer.VarUInt(change.WantedAt.Value);
+        writer.VarUInt(change.DesiredAt.Value);
         Placement.WriteAll(writer, change.Replicas);
     }
 
@@ -135,7 +135,7 @@ internal static class RecoveryCodec
         writer.VarUInt(shard.Applied.Value);
         writer.Bool(shard.IsVerified);
         writer.VarUInt(shard.LastUnchecked.Value);
-        HostRecords.WritePlaces(writer, shard.Learners);
+        HostRecords.WriteChangeContext(writer, shard.Learners);
         writer.VarUInt(shard.Awaited.Shard.Value);
         writer.VarUInt(shard.Awaited.DeniedAt.Value);
     }
@@ -165,8 +165,8 @@ internal static class RecoveryCodec
     {
         writer.VarUInt(election.Shard.Value);
         writer.VarUInt(election.Term.Value);
-        HostRecords.WritePlaces(writer, election.Electorate);
-        HostRecords.WritePlaces(writer, election.Voters);
+        HostRecords.WriteChangeContext(writer, election.Electorate);
+        HostRecords.WriteChangeContext(writer, election.Voters);
     }
 
     private static ForcedElection ReadElection(ref ByteReader reader) =>
@@ -176,12 +176,12 @@ internal static class RecoveryCodec
     {
         writer.VarUInt(shard.Shard.Value);
         writer.Text(shard.Keyspace);
-        HostRecords.WritePlaces(writer, shard.InitialVoters);
+        HostRecords.WriteChangeContext(writer, shard.InitialVoters);
         writer.VarUInt(shard.Parent.Value);
         writer.U8(shard.IsRedundant ? SiteShard : shard.KeepsFiles ? VolumeShard
             : shard.DependsOnSplit ? SplitShard : (byte)0);
-        Placement.WriteAll(writer, shard.Wanted);
-        writer.VarUInt(shard.WantedAt.Value);
+        Placement.WriteAll(writer, shard.Desired);
+        writer.VarUInt(shard.DesiredAt.Value);
         writer.VarUInt(shard.MembersAt.Value);
     }
 
@@ -192,19 +192,19 @@ internal static class RecoveryCodec
             InitialVoters = ReadPlaces(ref reader),
             Parent = new(reader.VarUInt()),
         };
-        int sort = reader.Count(SiteShard);
+        int shardType = reader.Count(SiteShard);
         return shard with
         {
-            DependsOnSplit = sort == SplitShard,
-            KeepsFiles = sort == VolumeShard,
-            IsRedundant = sort == SiteShard,
-            Wanted = Placement.ReadAll(ref reader),
-            WantedAt = new(reader.VarUInt()),
+            DependsOnSplit = shardType == SplitShard,
+            KeepsFiles = shardType == VolumeShard,
+            IsRedundant = shardType == SiteShard,
+            Desired = Placement.ReadAll(ref reader),
+            DesiredAt = new(reader.VarUInt()),
             MembersAt = new(reader.VarUInt()),
         };
     }
 
-    private static void Write(ByteWriter writer, ReplicaSurvey replica)
+    private static void Write(ByteWriter writer, RecoveryReplica replica)
     {
         writer.VarUInt(replica.Shard.Value);
         writer.U64(replica.Id.Value);
@@ -214,13 +214,13 @@ internal static class RecoveryCodec
         writer.VarUInt(replica.Commit.Value);
         Write(writer, replica.Promised);
         WriteList(writer, replica.Memberships, static (to, membership) => MembershipCodec.Encode(membership, to));
-        HostRecords.WritePlaces(writer, replica.Places);
+        HostRecords.WriteChangeContext(writer, replica.Places);
         writer.U64(replica.LastStamp.Value);
         writer.VarInt(replica.Revision);
         writer.U8((byte)replica.States);
     }
 
-    private static ReplicaSurvey ReadReplica(ref ByteReader reader) => new(
+    private static RecoveryReplica ReadReplica(ref ByteReader reader) => new(
         new(reader.VarUInt()), ReadPlace(ref reader), new(reader.VarUInt()), ReadPosition(ref reader),
         new(reader.VarUInt()))
     {
@@ -247,9 +247,9 @@ internal static class RecoveryCodec
 
     private static LogPosition ReadPosition(ref ByteReader reader) => new(new(reader.VarUInt()), new(reader.VarUInt()));
 
-    private static ReplicaPlace ReadPlace(ref ByteReader reader) => new(new(reader.U64()), new(reader.U64()));
+    private static ReplicaLocation ReadPlace(ref ByteReader reader) => new(new(reader.U64()), new(reader.U64()));
 
-    private static ImmutableArray<ReplicaPlace> ReadPlaces(ref ByteReader reader) => ReadList(ref reader, ReadPlace);
+    private static ImmutableArray<ReplicaLocation> ReadPlaces(ref ByteReader reader) => ReadList(ref reader, ReadPlace);
 
     private static void WriteList<T>(ByteWriter writer, ImmutableArray<T> items, Action<ByteWriter, T> write)
     {

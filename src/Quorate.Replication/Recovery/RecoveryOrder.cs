@@ -11,15 +11,15 @@ namespace Quorate.Replication;
 public sealed record RecoveryOrder(NodeId Member)
 {
     /// <summary>The members to record as permanently lost.</summary>
-    internal ImmutableArray<NodeId> GiveUp { get; init; } = [];
+    internal ImmutableArray<NodeId> DeclareLost { get; init; } = [];
 
     /// <summary>
     /// True if this standby member must seal its replicas for a takeover, which drops their unapplied log entries.
     /// </summary>
-    internal bool Seals { get; init; }
+    internal bool MustSeal { get; init; }
 
     /// <summary>
-    /// The <see cref="RegionSurvey.QuiescentStateHash"/> that the planner saw. If the standby region distributes
+    /// The <see cref="RegionReport.QuiescentStateHash"/> that the planner saw. If the standby region distributes
     /// shards among its members, the member seals only if its state still matches this value, and
     /// never if the value is 0.
     /// </summary>
@@ -39,7 +39,7 @@ public sealed record RecoveryOrder(NodeId Member)
     /// <summary>
     /// The shards whose replicas must stop waiting for lost peers to confirm their earlier votes and log entries.
     /// </summary>
-    internal ImmutableArray<ShardId> Waive { get; init; } = [];
+    internal ImmutableArray<ShardId> WaivePromises { get; init; } = [];
 
     /// <summary>
     /// The forced elections to start, for the shards whose most up-to-date replica is on this member.
@@ -50,7 +50,7 @@ public sealed record RecoveryOrder(NodeId Member)
     internal ImmutableArray<PlacementChange.Reinstate> Reinstate { get; init; } = [];
 
     /// <summary>The lost members to remove from the cluster.</summary>
-    internal ImmutableArray<NodeId> Expel { get; init; } = [];
+    internal ImmutableArray<NodeId> RemoveMembers { get; init; } = [];
 
     /// <summary>Reads what <see cref="Encode"/> wrote; null if the bytes are anything else.</summary>
     public static RecoveryOrder? Decode(ReadOnlySpan<byte> bytes) => RecoveryCodec.DecodeOrder(bytes);
@@ -59,6 +59,6 @@ public sealed record RecoveryOrder(NodeId Member)
     public byte[] Encode() => RecoveryCodec.Encode(this);
 }
 
-/// <summary>The arguments of <see cref="Raft.RaftCore.Force"/>.</summary>
+/// <summary>The arguments of <see cref="Raft.RaftCore.ForceMembership"/>.</summary>
 internal sealed record ForcedElection(
-    ShardId Shard, Term Term, ImmutableArray<ReplicaPlace> Electorate, ImmutableArray<ReplicaPlace> Voters);
+    ShardId Shard, Term Term, ImmutableArray<ReplicaLocation> Electorate, ImmutableArray<ReplicaLocation> Voters);

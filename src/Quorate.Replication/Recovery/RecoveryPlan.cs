@@ -4,16 +4,16 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>The operator's confirmation of a recovery plan.</summary>
-/// <param name="GivenUp">
-/// The members that the operator declares permanently lost; see <see cref="RecoveryPlan.GivenUp"/>.
+/// <param name="DeclaredLost">
+/// The members that the operator declares permanently lost; see <see cref="RecoveryPlan.DeclaredLost"/>.
 /// </param>
-public sealed record RecoveryRequest(ImmutableArray<NodeId> GivenUp)
+public sealed record RecoveryRequest(ImmutableArray<NodeId> DeclaredLost)
 {
     /// <summary>Whether a shard without a surviving replica starts empty. Default: false, it stays lost.</summary>
     public bool StartsEmpty { get; init; }
 
     /// <summary>
-    /// Whether a takeover by the standby region may proceed despite <see cref="RecoveryPlan.Gap"/>. Default: false.
+    /// Whether a takeover by the standby region may proceed despite <see cref="RecoveryPlan.TakeoverRisk"/>. Default: false.
     /// </summary>
     public bool AllowsPartial { get; init; }
 }
@@ -64,7 +64,7 @@ public sealed record RecoveryPlan
     public ImmutableArray<NodeId> Survivors { get; init; } = [];
 
     /// <summary>The members that the recovery declares permanently lost.</summary>
-    public ImmutableArray<NodeId> GivenUp { get; init; } = [];
+    public ImmutableArray<NodeId> DeclaredLost { get; init; } = [];
 
     /// <summary>The shards without a quorum. The cluster group comes first.</summary>
     public ImmutableArray<ShardRecovery> Shards { get; init; } = [];
@@ -88,21 +88,21 @@ public sealed record RecoveryPlan
     /// Why a takeover could lose a shard or break transaction atomicity; null if it cannot. It is set only if the
     /// standby members hold different shards.
     /// </summary>
-    public string? Gap { get; init; }
+    public string? TakeoverRisk { get; init; }
 
     /// <summary>The number of shards that need no recovery.</summary>
     public int HealthyShards { get; init; }
 
     /// <summary>The reason why the recovery must not proceed; null if there is none.</summary>
-    public string? Objection { get; init; }
+    public string? RefusalReason { get; init; }
 
     /// <summary>
     /// The members that would be declared lost, although they are reachable. They block the recovery.
     /// </summary>
-    public ImmutableArray<NodeId> StillAnswering { get; init; } = [];
+    public ImmutableArray<NodeId> StillReachable { get; init; } = [];
 
     /// <summary>What the recovery waits for; null if it is done or has not been confirmed.</summary>
-    public string? Waiting { get; init; }
+    public string? WaitingFor { get; init; }
 
     /// <summary>The next steps, at most one order for each survivor. A plan without a request has none.</summary>
     public ImmutableArray<RecoveryOrder> Orders { get; init; } = [];
@@ -111,22 +111,23 @@ public sealed record RecoveryPlan
     public bool IsDone { get; init; }
 
     /// <summary>Makes a plan.</summary>
-    /// <param name="surveys">One report of every member that answers.</param>
+    /// <param name="reports">One report of every member that answers.</param>
     /// <param name="request">What the operator has confirmed; null for the plan that is shown before that.</param>
-    public static RecoveryPlan Make(IReadOnlyCollection<RecoverySurvey> surveys, RecoveryRequest? request = null)
+    public static RecoveryPlan Make(IReadOnlyCollection<RecoveryReport> reports, RecoveryRequest? request = null)
     {
-        ArgumentNullException.ThrowIfNull(surveys);
-        RecoverySurvey[] all =
-            [.. surveys.DistinctBy(static survey => survey.Member).OrderBy(static survey => survey.Member)];
-        RecoverySurvey[] survivors =
-            [.. all.Where(survey => !all.Any(other => other.GivenUp.Contains(survey.Member)))];
-        if (all.Length == 0) { return new() { Objection = "no member answers" }; }
-        if (all.Any(one => all.Any(other => one.GivenUp.Contains(other.Member) && other.GivenUp.Contains(one.Member)))
+        ArgumentNullException.ThrowIfNull(reports);
+        RecoveryReport[] all =
+            [.. reports.DistinctBy(static report => report.Member).OrderBy(static report => report.Member)];
+        RecoveryReport[] survivors =
+            [.. all.Where(report => !all.Any(other => other.DeclaredLost.Contains(report.Member)))];
+        if (all.Length == 0) { return new() { RefusalReason = "no member answers" }; }
+        if (all.Any(first =>
+            all.Any(other => first.DeclaredLost.Contains(other.Member) && other.DeclaredLost.Contains(first.Member)))
             || survivors.Length == 0)
         {
             return new()
             {
-                Objection = "these members have given each other up in separate recoveries; stop those of one side",
+                RefusalReason = "these members have given each other up in separate recoveries; stop those of one side",
             };
         }
 

@@ -11,11 +11,11 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class RecoveryPlanner
 {
-    private readonly RecoverySurvey[] _surveys;
+    private readonly RecoveryReport[] _reports;
     private readonly RecoveryRequest? _request;
     private readonly SortedSet<NodeId> _survivors;
     private readonly SortedDictionary<ShardId, SurvivingShard> _shards = [];
-    private readonly SurvivingShard _keeper;
+    private readonly SurvivingShard _mapShard;
     private readonly bool _isTakeover;
     private readonly TakeoverRules? _region;
     private readonly SortedSet<NodeId> _members;
@@ -27,20 +27,21 @@ internal sealed class RecoveryPlanner
     private readonly List<(NodeId Member, ForcedElection Election)> _elections = [];
     private readonly List<PlacementChange.Reinstate> _reinstated = [];
 
-    public RecoveryPlanner(RecoverySurvey[] surveys, RecoveryRequest? request)
+    public RecoveryPlanner(RecoveryReport[] reports, RecoveryRequest? request)
     {
-        _surveys = surveys;
+        _reports = reports;
         _request = request;
-        _isTakeover = surveys.All(static survey => survey.Standby != StandbyState.None);
-        _survivors = [.. surveys.Select(static survey => survey.Member)];
-        RecoverySurvey newest = surveys.MaxBy(static survey => (survey.Keeper == ShardId.Cluster, survey.MapApplied))!;
-        _region = _isTakeover && newest.Region is { } region ? new(surveys, region) : null;
-        ILookup<ShardId, ReplicaSurvey> replicas =
-            surveys.SelectMany(static survey => survey.Replicas).ToLookup(static replica => replica.Shard);
-        ImmutableArray<ReplicaPlace> clusterGroupVoters =
-            [.. surveys.SelectMany(static survey => survey.ClusterGroupVoters).Distinct()];
+        _isTakeover = reports.All(static report => report.Standby != StandbyState.None);
+        _survivors = [.. reports.Select(static report => report.Member)];
+        RecoveryReport newest =
+            reports.MaxBy(static report => (report.MapShard == ShardId.Cluster, report.MapApplied))!;
+        _region = _isTakeover && newest.Region is { } region ? new(reports, region) : null;
+        ILookup<ShardId, RecoveryReplica> replicas =
+            reports.SelectMany(static report => report.Replicas).ToLookup(static replica => replica.Shard);
+        ImmutableArray<ReplicaLocation> clusterGroupVoters =
+            [.. reports.SelectMany(static report => report.ClusterGroupVoters).Distinct()];
         List<MappedShard> map = [new(ShardId.First, "default"), .. newest.Map];
-        if (!clusterGroupVoters.IsEmpty || newest.Keeper == ShardId.Cluster)
+        if (!clusterGroupVoters.IsEmpty || newest.MapShard == ShardId.Cluster)
         {
             map.Add(new(ShardId.Cluster, "") { InitialVoters = clusterGroupVoters });
         }
@@ -59,32 +60,33 @@ internal sealed class RecoveryPlanner
         {
             // A child shard has DependsOnSplit and initial voters together only while its split is at the stage Begun.
             bool isBegun = shard.Parent != default && shard.DependsOnSplit && !shard.InitialVoters.IsEmpty;
-            if (isBegun && _shards[shard.Shard].Best is null) { _shards.Remove(shard.Shard); }
+            if (isBegun && _shards[shard.Shard].MostUpToDate is null) { _shards.Remove(shard.Shard); }
         }
 
-        _keeper = _shards[newest.Keeper == ShardId.Cluster ? ShardId.Cluster : ShardId.First];
-        _members = [.. _keeper.Nodes];
+        _mapShard = _shards[newest.MapShard == ShardId.Cluster ? ShardId.Cluster : ShardId.First];
+        _members = [.. _mapShard.Nodes];
         foreach (SurvivingShard shard in _shards.Values) { shard.IsBeingCreated = IsBeingCreated(shard); }
-        foreach (ShardId shard in surveys.SelectMany(RebuildableOn)) { _shards[shard].IsBeingCreated = true; }
+        foreach (ShardId shard in reports.SelectMany(RebuildableOn)) { _shards[shard].IsBeingCreated = true; }
 
         // A site is one of several full copies of a keyspace's data. A lost site must not start empty under its old id.
         // The keyspace continues on the other sites, and SiteRebuilds replaces the lost one.
         _lostSites =
         [
             .. _shards.Values.Where(static one => one.Mapped.IsRedundant).GroupBy(static site => site.Mapped.Keyspace)
-                .Where(static sites => sites.Any(static site => site.Best is not null))
-                .SelectMany(static sites => sites.Where(static site => site.Best is null && !site.IsBeingCreated)),
+                .Where(static sites => sites.Any(static site => site.MostUpToDate is not null))
+                .SelectMany(
+                    static sites => sites.Where(static site => site.MostUpToDate is null && !site.IsBeingCreated)),
         ];
         foreach (SurvivingShard site in _lostSites) { _shards.Remove(site.Shard); }
 
         // True for a replica that the map has dropped. Its member will delete it as soon as it applies this map.
-        bool IsDropped(MappedShard shard, ReplicaSurvey replica) =>
-            !shard.Wanted.IsEmpty && shard.Wanted.All(wanted => wanted.Replica != replica.Id) &&
+        bool IsDropped(MappedShard shard, RecoveryReplica replica) =>
+            !shard.Desired.IsEmpty && shard.Desired.All(desired => desired.Replica != replica.Id) &&
             (replica.Id < newest.NextReplica || replica.Id.Value == replica.Place.Node.Value);
     }
 
     private NodeId Leader =>
-        _keeper.Live.Where(static replica => replica.Is(ReplicaStates.Leading)).MaxBy(static replica => replica.Term)
+        _mapShard.Live.Where(static replica => replica.Is(ReplicaStates.Leading)).MaxBy(static replica => replica.Term)
             ?.Place.Node ?? NodeId.None;
 
     public RecoveryPlan Plan()
@@ -94,10 +96,10 @@ internal sealed class RecoveryPlanner
             .. _shards.Values.Where(static shard => !shard.HasQuorum && !shard.IsBeingCreated)
                 .OrderBy(static shard => shard.Shard != ShardId.Cluster),
         ];
-        SortedSet<NodeId> recorded = [.. _surveys.SelectMany(static survey => survey.GivenUp)];
-        SortedSet<NodeId> givenUp = [.. broken.SelectMany(static shard => shard.Nodes)];
-        if (!AreConfirmedRemoved()) { givenUp.UnionWith(_members); }
-        givenUp.ExceptWith(_survivors);
+        SortedSet<NodeId> recorded = [.. _reports.SelectMany(static report => report.DeclaredLost)];
+        SortedSet<NodeId> declaredLost = [.. broken.SelectMany(static shard => shard.Nodes)];
+        if (!AreConfirmedRemoved()) { declaredLost.UnionWith(_members); }
+        declaredLost.ExceptWith(_survivors);
         var plan = new RecoveryPlan
         {
             Survivors = [.. _survivors],
@@ -105,24 +107,25 @@ internal sealed class RecoveryPlanner
             LostSites = [.. _lostSites.Select(static site => site.Describe())],
             HealthyShards = _shards.Count - broken.Length,
             IsTakeover = _isTakeover,
-            KeepsTransactions = _surveys.All(static survey => survey.Standby == StandbyState.Consistent),
+            KeepsTransactions = _reports.All(static report => report.Standby == StandbyState.Consistent),
         };
-        bool isInterrupted = recorded.Overlaps(givenUp);
+        bool isInterrupted = recorded.Overlaps(declaredLost);
         if (_request is null && broken.Length == 0 && !isInterrupted) { return plan with { IsDone = true }; }
 
-        givenUp.UnionWith(_request?.GivenUp ?? []);
-        IEnumerable<NodeId> answering = _surveys.SelectMany(static survey => survey.Hears).Concat(_survivors);
+        declaredLost.UnionWith(_request?.DeclaredLost ?? []);
+        IEnumerable<NodeId> reachable = _reports.SelectMany(static report => report.ReachablePeers).Concat(_survivors);
 
         // The first plan is also refused if a survivor reaches any member that sent no report. Later plans are not,
         // because replacement members may be joining by then.
-        IEnumerable<NodeId> leftOut = _request is null && !isInterrupted ? answering.Except(_survivors) : [];
-        ImmutableArray<NodeId> alive = [.. givenUp.Intersect(answering).Union(leftOut).Except(recorded)];
-        plan = plan with { GivenUp = [.. givenUp], StillAnswering = alive };
-        if (Objection(plan, broken, recorded) is { } objection) { return plan with { Objection = objection }; }
+        IEnumerable<NodeId> leftOut = _request is null && !isInterrupted ? reachable.Except(_survivors) : [];
+        ImmutableArray<NodeId> alive = [.. declaredLost.Intersect(reachable).Union(leftOut).Except(recorded)];
+        plan = plan with { DeclaredLost = [.. declaredLost], StillReachable = alive };
+        if (FindRefusalReason(plan, broken, recorded) is { } reason) { return plan with { RefusalReason = reason }; }
         if (_region is not null) { plan = CheckAtomicity(plan, _region, recorded); }
         return _request is null ? plan
-            : plan.Gap is null || _request.AllowsPartial ? Next(plan)
-            : plan with { Objection = $"{plan.Gap}; to take over anyway, run quorate recover --allow-partial" };
+            : plan.TakeoverRisk is null || _request.AllowsPartial ? WithNextOrders(plan)
+            : plan with { RefusalReason =
+                $"{plan.TakeoverRisk}; to take over anyway, run quorate recover --allow-partial" };
     }
 
     // Checks that a takeover keeps transactions atomic. The check runs before the lost members are fenced. It runs
@@ -130,18 +133,19 @@ internal sealed class RecoveryPlanner
     // in between, because members may be replaying their logs.
     private RecoveryPlan CheckAtomicity(RecoveryPlan plan, TakeoverRules region, SortedSet<NodeId> recorded)
     {
-        NodeId[] added = [.. plan.GivenUp.Intersect(_members).Except(recorded)];
-        bool isSealed = _surveys.Any(static survey => survey is { Standby: StandbyState.Sealed, Region: not null });
-        if (added.Length == 0 && (isSealed || !region.IsAtRest)) { return plan with { KeepsTransactions = false }; }
-        string? risk = added.Length > 0 && recorded.Overlaps(_members) && region.IsDivided
+        NodeId[] added = [.. plan.DeclaredLost.Intersect(_members).Except(recorded)];
+        bool isSealed = _reports.Any(static report => report is { Standby: StandbyState.Sealed, Region: not null });
+        if (added.Length == 0 && (isSealed || !region.IsQuiescent)) { return plan with { KeepsTransactions = false }; }
+        string? risk = added.Length > 0 && recorded.Overlaps(_members) && region.HasPartialMembers
             ? $"{NamesOf(added)} was lost during the takeover"
-            : _shards.Values.Select(shard => region.AtomicityRisk(shard) is { } why ? $"{NameOf(shard)} {why}" : null)
-                .FirstOrDefault(static why => why is not null);
-        string? gap = plan.Shards.FirstOrDefault(static shard => shard.IsLost) is { } lost
+            : _shards.Values.Select(
+                shard => region.AtomicityRisk(shard) is { } reason ? $"{NameOf(shard)} {reason}" : null)
+                .FirstOrDefault(static reason => reason is not null);
+        string? problem = plan.Shards.FirstOrDefault(static shard => shard.IsLost) is { } lost
             ? $"no surviving standby member holds {NameOf(_shards[lost.Shard])}"
             : risk is null ? null : $"transactions could be half applied, because {risk}";
-        return region.IsDivided
-            ? plan with { KeepsTransactions = gap is null, Gap = gap }
+        return region.HasPartialMembers
+            ? plan with { KeepsTransactions = problem is null, TakeoverRisk = problem }
             : plan with { KeepsTransactions = risk is null };
     }
 
@@ -152,63 +156,65 @@ internal sealed class RecoveryPlanner
 
     // True if the lost members have been removed, which is the last step. New members may join from then on, and
     // must not count as lost because they do not answer yet.
-    private bool AreConfirmedRemoved() => _request is { GivenUp.IsEmpty: false } && _keeper.Live.Any(replica =>
-        replica.Place.Node == Leader && !replica.Places.Any(place => _request.GivenUp.Contains(place.Node)));
+    private bool AreConfirmedRemoved() => _request is { DeclaredLost.IsEmpty: false } && _mapShard.Live.Any(replica =>
+        replica.Place.Node == Leader && !replica.Places.Any(place => _request.DeclaredLost.Contains(place.Node)));
 
     // If the first shard was restarted empty, it names the cluster group's initial voters again, with new replica ids.
     // A member has only one replica of that group, so any replica on the member counts.
-    private static bool IsInClusterGroup(ReplicaSurvey replica, NodeId member) =>
+    private static bool IsInClusterGroup(RecoveryReplica replica, NodeId member) =>
         replica.Shard == ShardId.Cluster && replica.Place.Node == member;
 
     // True if a survivor has yet to create its initial replica. That replica will start with the group's initial
     // membership. If the group were forced without it, it could form a quorum of that membership with other late
     // replicas.
-    private bool IsBeingCreated(SurvivingShard shard) => shard.Mapped.InitialVoters.Any(one => IsAwaited(shard, one));
+    private bool IsBeingCreated(
+        SurvivingShard shard) => shard.Mapped.InitialVoters.Any(voter => AwaitsCreation(shard, voter));
 
-    private bool IsAwaited(SurvivingShard shard, ReplicaPlace voter) =>
+    private bool AwaitsCreation(SurvivingShard shard, ReplicaLocation voter) =>
         _survivors.Contains(voter.Node) && _members.Contains(voter.Node) &&
         !shard.All.Any(replica => replica.Id == voter.Replica || IsInClusterGroup(replica, voter.Node)) &&
-        (shard.Mapped.Wanted.IsEmpty || shard.Mapped.Wanted.Any(wanted => wanted.Replica == voter.Replica)) &&
+        (shard.Mapped.Desired.IsEmpty || shard.Mapped.Desired.Any(desired => desired.Replica == voter.Replica)) &&
         (!_shards.TryGetValue(shard.Mapped.Parent, out SurvivingShard? parent) ||
-            (parent.Best is not null && IsOrWillBeOn(parent, voter.Node)));
+            (parent.MostUpToDate is not null && IsOrWillBeOn(parent, voter.Node)));
 
     private bool IsOrWillBeOn(SurvivingShard shard, NodeId member) =>
         shard.Live.Any(replica => replica.Place.Node == member) ||
-        shard.Mapped.InitialVoters.Any(voter => voter.Node == member && IsAwaited(shard, voter));
+        shard.Mapped.InitialVoters.Any(voter => voter.Node == member && AwaitsCreation(shard, voter));
 
     // The child shards of splits for which no survivor has data, but whose rows this member still has in the parent.
-    private IEnumerable<ShardId> RebuildableOn(RecoverySurvey survey) =>
-        survey.Rebuildable.Where(shard => _isTakeover && _shards.GetValueOrDefault(shard) is { Best: null });
+    private IEnumerable<ShardId> RebuildableOn(RecoveryReport report) =>
+        report.Rebuildable.Where(shard => _isTakeover && _shards.GetValueOrDefault(shard) is { MostUpToDate: null });
 
-    private string? Objection(RecoveryPlan plan, SurvivingShard[] broken, SortedSet<NodeId> recorded)
+    private string? FindRefusalReason(RecoveryPlan plan, SurvivingShard[] broken, SortedSet<NodeId> recorded)
     {
-        if (!plan.StillAnswering.IsEmpty)
+        if (!plan.StillReachable.IsEmpty)
         {
-            return $"{NamesOf(plan.StillAnswering)} would be given up, but a surviving member still reaches it; "
+            return $"{NamesOf(plan.StillReachable)} would be given up, but a surviving member still reaches it; "
                 + "let it take part, or stop it for good";
         }
 
-        NodeId[] unconfirmed = [.. plan.GivenUp.Intersect(_members).Except(recorded).Except(_request?.GivenUp ?? [])];
+        NodeId[] unconfirmed =
+            [.. plan.DeclaredLost.Intersect(_members).Except(recorded).Except(_request?.DeclaredLost ?? [])];
         if (_request is not null && unconfirmed.Length > 0)
         {
             return $"{NamesOf(unconfirmed)} does not answer, and the confirmed plan did not give it up; plan again";
         }
 
-        return broken.Select(ObjectionTo).FirstOrDefault(static objection => objection is not null);
+        return broken.Select(RefusalReasonFor).FirstOrDefault(static reason => reason is not null);
     }
 
-    private string? ObjectionTo(SurvivingShard shard)
+    private string? RefusalReasonFor(SurvivingShard shard)
     {
-        if (shard.Best is { } best)
+        if (shard.MostUpToDate is { } best)
         {
             return best.Is(ReplicaStates.Halted)
                 ? $"the best replica of {NameOf(shard)} is damaged; stop {best.Place.Node}, so that it is given up too"
-                : shard == _keeper && !shard.Staying.Any()
+                : shard == _mapShard && !shard.FinalMembers.Any()
                 ? "the surviving members were being removed from the cluster; restore a backup"
                 : null;
         }
 
-        if (shard == _keeper || shard.Shard == ShardId.Cluster)
+        if (shard == _mapShard || shard.Shard == ShardId.Cluster)
         {
             return "no surviving member holds the cluster's records of members and keyspaces; restore a backup";
         }
@@ -219,135 +225,138 @@ internal sealed class RecoveryPlanner
             : null;
     }
 
-    private RecoveryPlan Next(RecoveryPlan plan)
+    private RecoveryPlan WithNextOrders(RecoveryPlan plan)
     {
         RecoveryOrder[] fences =
         [
-            .. _surveys.Where(survey => plan.GivenUp.Except(survey.GivenUp).Any())
-                .Select(survey => new RecoveryOrder(survey.Member) { GiveUp = plan.GivenUp }),
+            .. _reports.Where(report => plan.DeclaredLost.Except(report.DeclaredLost).Any())
+                .Select(report => new RecoveryOrder(report.Member) { DeclareLost = plan.DeclaredLost }),
         ];
         if (fences.Length > 0)
         {
-            return plan with { Orders = [.. fences], Waiting = "the survivors record the given-up members" };
+            return plan with { Orders = [.. fences], WaitingFor = "the survivors record the given-up members" };
         }
 
-        bool isAtRest = _region is { IsAtRest: true };
+        bool isQuiescent = _region is { IsQuiescent: true };
         RecoveryOrder[] seals =
         [
-            .. _surveys.Where(survey => _isTakeover && survey.Standby != StandbyState.Sealed)
-                .Select(survey => new RecoveryOrder(survey.Member)
+            .. _reports.Where(report => _isTakeover && report.Standby != StandbyState.Sealed)
+                .Select(report => new RecoveryOrder(report.Member)
                 {
-                    Seals = true,
-                    QuiescentStateHash = isAtRest ? survey.Region!.QuiescentStateHash : 0,
-                    Survivors = survey.Region is null ? [] : plan.Survivors,
+                    MustSeal = true,
+                    QuiescentStateHash = isQuiescent ? report.Region!.QuiescentStateHash : 0,
+                    Survivors = report.Region is null ? [] : plan.Survivors,
                 }),
         ];
         if (seals.Length > 0)
         {
-            return plan with { Orders = [.. seals], Waiting = "the standby members drop incomplete transactions" };
+            return plan with { Orders = [.. seals], WaitingFor = "the standby members drop incomplete transactions" };
         }
 
-        if ((RecoverKeeper() ?? RecoverShards()) is { } waiting)
+        if ((RecoverMapShard() ?? RecoverShards()) is { } waiting)
         {
-            return plan with { Orders = Orders(), Waiting = waiting };
+            return plan with { Orders = Orders(), WaitingFor = waiting };
         }
 
-        IEnumerable<NodeId> listed = _keeper.Staying.SelectMany(static replica => replica.Places)
+        IEnumerable<NodeId> listed = _mapShard.FinalMembers.SelectMany(static replica => replica.Places)
             .Select(static place => place.Node);
-        ImmutableArray<NodeId> expelled = [.. plan.GivenUp.Intersect(listed)];
-        return expelled.IsEmpty
+        ImmutableArray<NodeId> toRemove = [.. plan.DeclaredLost.Intersect(listed)];
+        return toRemove.IsEmpty
             ? plan with { IsDone = true }
-            : plan with { Orders = [new(Leader) { Expel = expelled }], Waiting = "the given-up members are removed" };
+            : plan with { Orders = [new(Leader) { RemoveMembers = toRemove }],
+                WaitingFor = "the given-up members are removed" };
     }
 
     // The map shard is recovered first. The plan for the other shards depends on the map, which is final only once
     // that shard has applied its whole log. Returns what the recovery waits for, or null.
-    private string? RecoverKeeper()
+    private string? RecoverMapShard()
     {
         SurvivingShard? cluster = _shards.GetValueOrDefault(ShardId.Cluster);
-        bool isMoving = cluster is not null && (cluster != _keeper || cluster.IsBeingCreated);
-        SurvivingShard[] groups = isMoving ? [_shards[ShardId.First], cluster!] : [_keeper];
+        bool isMoving = cluster is not null && (cluster != _mapShard || cluster.IsBeingCreated);
+        SurvivingShard[] groups = isMoving ? [_shards[ShardId.First], cluster!] : [_mapShard];
         bool areReady = !isMoving && Leader != NodeId.None;
-        foreach (SurvivingShard group in groups) { areReady &= IsRecovered(group); }
+        foreach (SurvivingShard group in groups) { areReady &= EnsureQuorum(group); }
         return areReady ? null : "the cluster's records of members and keyspaces get a leader";
     }
 
     private string? RecoverShards()
     {
-        int left = 0;
-        foreach (SurvivingShard shard in _shards.Values.Where(shard => shard != _keeper))
+        int remaining = 0;
+        foreach (SurvivingShard shard in _shards.Values.Where(shard => shard != _mapShard))
         {
-            bool isDone = shard.Best is null && !shard.IsBeingCreated
+            bool isDone = shard.MostUpToDate is null && !shard.IsBeingCreated
                 ? _request is not { StartsEmpty: true } || StartEmpty(shard)
-                : MatchesMap(shard) && IsRecovered(shard);
-            if (!isDone) { left++; }
+                : ReconcileMap(shard) && EnsureQuorum(shard);
+            if (!isDone) { remaining++; }
         }
 
-        return left == 0 ? null : left == 1 ? "1 shard gets a quorum" : $"{left} shards get a quorum";
+        return remaining == 0 ? null : remaining == 1 ? "1 shard gets a quorum" : $"{remaining} shards get a quorum";
     }
 
     // Returns true if the shard has a quorum. Otherwise it orders the next step, if there is one.
-    private bool IsRecovered(SurvivingShard shard)
+    private bool EnsureQuorum(SurvivingShard shard)
     {
-        if (shard.IsBeingCreated || shard.IsForcing || shard.Best is null) { return false; }
-        if (!shard.HasQuorum) { Force(shard, shard.Electorate, shard.NewVoters); }
+        if (shard.IsBeingCreated || shard.IsForcing || shard.MostUpToDate is null) { return false; }
+        if (!shard.HasQuorum) { ForceElection(shard, shard.Electorate, shard.NewVoters); }
         return shard.HasQuorum;
     }
 
     // The first replica of the electorate campaigns.
-    private void Force(
-        SurvivingShard shard, ImmutableArray<ReplicaSurvey> electorate, ImmutableArray<ReplicaPlace> voters)
+    private void ForceElection(
+        SurvivingShard shard, ImmutableArray<RecoveryReplica> electorate, ImmutableArray<ReplicaLocation> voters)
     {
-        ReplicaSurvey[] waiting = [.. electorate.Where(static replica => replica.Is(ReplicaStates.AwaitingPromises))];
+        RecoveryReplica[] waiting = [.. electorate.Where(static replica => replica.Is(ReplicaStates.AwaitingPromises))];
         _waivers.AddRange(waiting.Select(static replica => (replica.Place.Node, replica.Shard)));
         if (waiting.Length > 0) { return; }
-        ImmutableArray<ReplicaPlace> places = [.. electorate.Select(static replica => replica.Place)];
+        ImmutableArray<ReplicaLocation> places = [.. electorate.Select(static replica => replica.Place)];
         _elections.Add((places[0].Node, new(shard.Shard, shard.NextTerm, places, voters)));
     }
 
     // The map and the shard may each have lost entries that the other one reflects. Returns true if they agree.
     // Otherwise it orders a correction of the map.
-    private bool MatchesMap(SurvivingShard shard)
+    private bool ReconcileMap(SurvivingShard shard)
     {
-        ImmutableArray<Placement> wanted = shard.Mapped.Wanted;
-        if (wanted.IsEmpty || shard.IsBeingCreated || shard.IsForcing) { return true; }
-        IEnumerable<Placement> changes = RemovedYetWanted(shard);
+        ImmutableArray<Placement> desired = shard.Mapped.Desired;
+        if (desired.IsEmpty || shard.IsBeingCreated || shard.IsForcing) { return true; }
+        IEnumerable<Placement> changes = RemovedButStillMapped(shard);
 
         // A replacement on the node of a leaving replica cannot receive data until the leaving replica is gone.
-        bool hasDestination = wanted.Any(one => one.Part == ReplicaPart.Voter && _survivors.Contains(one.Node) &&
-            wanted.Count(other => other.Node == one.Node) == 1);
+        bool hasDestination = desired.Any(
+            replica => replica.Role == ReplicaRole.Voter && _survivors.Contains(replica.Node) &&
+            desired.Count(other => other.Node == replica.Node) == 1);
         if (!shard.HasQuorum || !hasDestination)
         {
             // A volume keeps files outside its log. A learner that was leaving it may have the last copies of some,
             // even ones that the most up-to-date log does not record.
-            IEnumerable<ReplicaPlace> holders = shard.Mapped.KeepsFiles
-                ? shard.Staying.Select(static replica => replica.Place)
+            IEnumerable<ReplicaLocation> holders = shard.Mapped.KeepsFiles
+                ? shard.FinalMembers.Select(static replica => replica.Place)
                 : [];
             changes = changes.Concat(shard.NewVoters.Union(holders)
-                .Where(voter => wanted.Contains(new(voter.Replica, voter.Node, ReplicaPart.None)))
-                .Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaPart.Voter)));
+                .Where(voter => desired.Contains(new(voter.Replica, voter.Node, ReplicaRole.None)))
+                .Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaRole.Voter)));
         }
 
-        return MatchesMap(shard, changes, isAhead: !shard.HasQuorum && shard.Mapped.MembersAt > shard.Best!.Last.Index);
+        return ReconcileMap(
+            shard, changes, isAhead: !shard.HasQuorum && shard.Mapped.MembersAt > shard.MostUpToDate!.Last.Index);
     }
 
-    private bool MatchesMap(SurvivingShard shard, IEnumerable<Placement> changes, bool isAhead)
+    private bool ReconcileMap(SurvivingShard shard, IEnumerable<Placement> changes, bool isAhead)
     {
         ImmutableArray<Placement> replicas = [.. changes.Where(change => _members.Contains(change.Node))];
         if (replicas.IsEmpty && !isAhead) { return true; }
-        _reinstated.Add(new(shard.Shard, shard.Mapped.WantedAt, replicas));
+        _reinstated.Add(new(shard.Shard, shard.Mapped.DesiredAt, replicas));
         return false;
     }
 
-    private static IEnumerable<Placement> RemovedYetWanted(SurvivingShard shard) => shard.Mapped.Wanted
-        .Where(wanted => wanted.Part != ReplicaPart.None &&
-            shard.All.Any(replica => replica.Id == wanted.Replica && replica.Is(ReplicaStates.Removed)))
-        .Select(static wanted => wanted with { Part = ReplicaPart.None });
+    private static IEnumerable<Placement> RemovedButStillMapped(SurvivingShard shard) => shard.Mapped.Desired
+        .Where(desired => desired.Role != ReplicaRole.None &&
+            shard.All.Any(replica => replica.Id == desired.Replica && replica.Is(ReplicaStates.Removed)))
+        .Select(static desired => desired with { Role = ReplicaRole.None });
 
     // Chooses a member that has an empty replica, or else one that has none and can get one from the map.
     private NodeId EmptyHostOf(SurvivingShard shard) =>
         shard.Live.FirstOrDefault(static replica => !replica.Is(ReplicaStates.Wiped))?.Place.Node ??
-        _survivors.FirstOrDefault(survivor => _members.Contains(survivor) && !shard.Mapped.Wanted.IsEmpty &&
+        _survivors.FirstOrDefault(survivor => _members.Contains(survivor) && !shard.Mapped.Desired.IsEmpty &&
             shard.All.All(replica => replica.Place.Node != survivor));
 
     // Orders the next step of starting a lost shard empty. It always returns false: once the shard has a log, it is
@@ -356,14 +365,14 @@ internal sealed class RecoveryPlanner
     {
         if (shard.IsForcing) { return false; }
         NodeId host = EmptyHostOf(shard);
-        ReplicaSurvey? empty = shard.Live.FirstOrDefault(replica => replica.Place.Node == host);
-        bool isWanted = shard.Mapped.Wanted.IsEmpty || shard.Mapped.Wanted.Any(wanted =>
-            wanted.Node == host && wanted.Part != ReplicaPart.None && (empty is null || wanted.Replica == empty.Id));
-        IEnumerable<Placement> changes = RemovedYetWanted(shard);
-        if (!isWanted) { changes = changes.Append(new(empty?.Id ?? ReplicaId.None, host, ReplicaPart.Voter)); }
-        if (MatchesMap(shard, changes, isAhead: shard.Mapped.MembersAt > LogIndex.Zero) && empty is not null)
+        RecoveryReplica? empty = shard.Live.FirstOrDefault(replica => replica.Place.Node == host);
+        bool isWanted = shard.Mapped.Desired.IsEmpty || shard.Mapped.Desired.Any(desired =>
+            desired.Node == host && desired.Role != ReplicaRole.None && (empty is null || desired.Replica == empty.Id));
+        IEnumerable<Placement> changes = RemovedButStillMapped(shard);
+        if (!isWanted) { changes = changes.Append(new(empty?.Id ?? ReplicaId.None, host, ReplicaRole.Voter)); }
+        if (ReconcileMap(shard, changes, isAhead: shard.Mapped.MembersAt > LogIndex.Zero) && empty is not null)
         {
-            Force(shard, [empty], [empty.Place]);
+            ForceElection(shard, [empty], [empty.Place]);
         }
 
         return false;
@@ -374,15 +383,16 @@ internal sealed class RecoveryPlanner
         NodeId leader = Leader;
         IEnumerable<RecoveryOrder> orders = _survivors.Select(member => new RecoveryOrder(member)
         {
-            Waive = [.. _waivers.Where(step => step.Member == member).Select(static step => step.Shard)],
+            WaivePromises = [.. _waivers.Where(step => step.Member == member).Select(static step => step.Shard)],
             Elections = [.. _elections.Where(step => step.Member == member).Select(static step => step.Election)],
             Reinstate = member == leader ? [.. _reinstated] : [],
-            Rebuild = [.. _surveys.Where(survey => survey.Member == member).SelectMany(RebuildableOn)],
+            Rebuild = [.. _reports.Where(report => report.Member == member).SelectMany(RebuildableOn)],
         });
         return
         [
-            .. orders.Where(static one =>
-                one.Waive.Length + one.Elections.Length + one.Reinstate.Length + one.Rebuild.Length > 0),
+            .. orders.Where(static order =>
+                order.WaivePromises.Length + order.Elections.Length + order.Reinstate.Length + order.Rebuild.Length
+                    > 0),
         ];
     }
 }

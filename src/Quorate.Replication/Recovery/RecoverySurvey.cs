@@ -8,16 +8,16 @@ namespace Quorate.Replication;
 /// One member's status report for a recovery from quorum loss: its local view of its replicas and of the cluster.
 /// </summary>
 /// <param name="Member">The member.</param>
-public sealed record RecoverySurvey(NodeId Member)
+public sealed record RecoveryReport(NodeId Member)
 {
     /// <summary>The peers from which it has recently received messages.</summary>
-    internal ImmutableArray<NodeId> Hears { get; init; } = [];
+    internal ImmutableArray<NodeId> ReachablePeers { get; init; } = [];
 
     /// <summary>The members that it has recorded as permanently lost.</summary>
-    internal ImmutableArray<NodeId> GivenUp { get; init; } = [];
+    internal ImmutableArray<NodeId> DeclaredLost { get; init; } = [];
 
     /// <summary>The shard that stores the member list and the placement map, as far as this member knows.</summary>
-    internal ShardId Keeper { get; init; }
+    internal ShardId MapShard { get; init; }
 
     /// <summary>The applied index of that shard, at which <see cref="Map"/> was read.</summary>
     internal LogIndex MapApplied { get; init; }
@@ -26,19 +26,19 @@ public sealed record RecoverySurvey(NodeId Member)
     internal ReplicaId NextReplica { get; init; }
 
     /// <summary>The initial voters of the cluster group; empty if it knows of no such group.</summary>
-    internal ImmutableArray<ReplicaPlace> ClusterGroupVoters { get; init; } = [];
+    internal ImmutableArray<ReplicaLocation> ClusterGroupVoters { get; init; } = [];
 
     /// <summary>All shards that its map lists, without the cluster group.</summary>
     internal ImmutableArray<MappedShard> Map { get; init; } = [];
 
     /// <summary>Its replicas.</summary>
-    internal ImmutableArray<ReplicaSurvey> Replicas { get; init; } = [];
+    internal ImmutableArray<RecoveryReplica> Replicas { get; init; } = [];
 
     /// <summary>Its state as a member of the standby region, the non-voting replicas for disaster recovery.</summary>
     internal StandbyState Standby { get; init; }
 
     /// <summary>Null unless it is a standby member, and its region distributes shards among its members.</summary>
-    internal RegionSurvey? Region { get; init; }
+    internal RegionReport? Region { get; init; }
 
     /// <summary>True for a standby member whose applied state keeps transactions atomic in a takeover.</summary>
     public bool IsConsistentStandby => Standby == StandbyState.Consistent;
@@ -47,33 +47,35 @@ public sealed record RecoverySurvey(NodeId Member)
     internal ImmutableArray<ShardId> Rebuildable { get; init; } = [];
 
     /// <summary>Reads what <see cref="Encode"/> wrote; null if the bytes are anything else.</summary>
-    public static RecoverySurvey? Decode(ReadOnlySpan<byte> bytes) => RecoveryCodec.DecodeSurvey(bytes);
+    public static RecoveryReport? Decode(ReadOnlySpan<byte> bytes) => RecoveryCodec.DecodeReport(bytes);
 
     /// <summary>Encodes the report for the planner.</summary>
     public byte[] Encode() => RecoveryCodec.Encode(this);
 
     /// <summary>Returns a copy of the report with further reachable peers.</summary>
-    public RecoverySurvey Hearing(IEnumerable<NodeId> peers) => this with { Hears = [.. Hears.Union(peers).Order()] };
+    public RecoveryReport WithReachablePeers(
+        IEnumerable<NodeId> peers) => this with { ReachablePeers = [.. ReachablePeers.Union(peers).Order()] };
 
-    internal static RecoverySurvey Of(NodeCore node, ImmutableArray<Replica> replicas, ImmutableArray<NodeId> hears)
+    internal static RecoveryReport Of(NodeCore node, ImmutableArray<Replica> replicas, ImmutableArray<NodeId> reachable)
     {
         ShardMap map = node.Map;
-        IEnumerable<ShardId> shards = node.Config.Bootstrap.Select(static born => born.Shard).Prepend(ShardId.First);
+        IEnumerable<ShardId> shards =
+            node.Config.Bootstrap.Select(static initial => initial.Shard).Prepend(ShardId.First);
         return new(node.Config.Node)
         {
-            Hears = hears,
-            Standby = node.Standby.Survey(),
-            Region = node.Standby.SurveyRegion(),
+            ReachablePeers = reachable,
+            Standby = node.Standby.ReportedState(),
+            Region = node.Standby.BuildRegionReport(),
             Rebuildable = node.View.Standby == StandbyState.None
                 ? []
                 : [.. map.Keyspaces.Shards.Where(node.Reconciler.CanRebuild)],
-            GivenUp = [.. node.GivenUpMembers],
-            Keeper = map.Keeper,
-            MapApplied = node.FindAny(map.Keeper)?.Applied ?? LogIndex.Zero,
+            DeclaredLost = [.. node.LostMembers],
+            MapShard = map.MapShard,
+            MapApplied = node.FindAny(map.MapShard)?.Applied ?? LogIndex.Zero,
             NextReplica = map.Placements?.Next ?? ReplicaId.None,
             ClusterGroupVoters = node.FindAny(ShardId.First)?.ClusterRecords.ClusterGroupVoters ?? [],
             Map = [.. shards.Union(map.Keyspaces.Shards).Select(shard => MappedShard.Of(map, shard))],
-            Replicas = [.. replicas.Select(replica => node.Standby.WithFreshness(replica.Recovery.Survey()))],
+            Replicas = [.. replicas.Select(replica => node.Standby.WithFreshness(replica.Recovery.BuildReport()))],
         };
     }
 }
@@ -84,7 +86,7 @@ public sealed record RecoverySurvey(NodeId Member)
 internal sealed record MappedShard(ShardId Shard, string Keyspace)
 {
     /// <summary>The initial voters of its Raft group.</summary>
-    public ImmutableArray<ReplicaPlace> InitialVoters { get; init; } = [];
+    public ImmutableArray<ReplicaLocation> InitialVoters { get; init; } = [];
 
     /// <summary>The shard that it was split from; 0 if there is none.</summary>
     public ShardId Parent { get; init; }
@@ -101,11 +103,11 @@ internal sealed record MappedShard(ShardId Shard, string Keyspace)
     /// <summary>See <see cref="ShardRole.IsRedundant"/>.</summary>
     public bool IsRedundant { get; init; }
 
-    /// <summary>See <see cref="ShardPlacements.Wanted"/>; empty if the placement map does not list the shard.</summary>
-    public ImmutableArray<Placement> Wanted { get; init; } = [];
+    /// <summary>See <see cref="ShardPlacements.Desired"/>; empty if the placement map does not list the shard.</summary>
+    public ImmutableArray<Placement> Desired { get; init; } = [];
 
-    /// <summary>See <see cref="ShardPlacements.WantedAt"/>.</summary>
-    public LogIndex WantedAt { get; init; }
+    /// <summary>See <see cref="ShardPlacements.DesiredAt"/>.</summary>
+    public LogIndex DesiredAt { get; init; }
 
     /// <summary>See <see cref="ShardPlacements.MembersAt"/>.</summary>
     public LogIndex MembersAt { get; init; }
@@ -114,17 +116,17 @@ internal sealed record MappedShard(ShardId Shard, string Keyspace)
     {
         Keyspace? keyspace = map.Keyspaces.Find(shard);
         ShardPlacements? placed = map.Placements?.Find(shard);
-        GroupSplit? origin = keyspace?.SplitInto(shard);
+        GroupSplit? origin = keyspace?.SplitThatCreated(shard);
         return new(shard, keyspace?.Name ?? "default")
         {
             InitialVoters = keyspace?.VotersOf(shard) ?? [],
             Parent = origin?.Parent ?? default,
             DependsOnSplit = origin is { Stage: SplitStage.Begun } ||
                 keyspace?.Splits.Any(split => split.Parent == shard) == true,
-            KeepsFiles = map.Keyspaces.RoleOf(shard).KeepsFiles,
+            KeepsFiles = map.Keyspaces.RoleOf(shard).StoresFiles,
             IsRedundant = map.Keyspaces.RoleOf(shard).IsRedundant,
-            Wanted = placed?.Wanted ?? [],
-            WantedAt = placed?.WantedAt ?? LogIndex.Zero,
+            Desired = placed?.Desired ?? [],
+            DesiredAt = placed?.DesiredAt ?? LogIndex.Zero,
             MembersAt = placed?.MembersAt ?? LogIndex.Zero,
         };
     }
@@ -148,7 +150,7 @@ internal enum ReplicaStates : byte
     /// <summary>It is the leader, has applied the log of earlier terms, and can change the membership.</summary>
     Leading = 8,
 
-    /// <summary>See <see cref="RaftCore.AwaitsPromises"/>.</summary>
+    /// <summary>See <see cref="RaftCore.AwaitsVoteFloor"/>.</summary>
     AwaitingPromises = 16,
 
     /// <summary>See <see cref="RaftCore.IsForcing"/>.</summary>
@@ -159,12 +161,13 @@ internal enum ReplicaStates : byte
     /// </summary>
     Settling = 64,
 
-    /// <summary>See <see cref="RaftCore.HasUncommittedForce"/>.</summary>
+    /// <summary>See <see cref="RaftCore.HasUncommittedForcedChange"/>.</summary>
     Interrupted = 128,
 }
 
 /// <summary>What a member reports about one of its replicas.</summary>
-internal sealed record ReplicaSurvey(ShardId Shard, ReplicaPlace Place, Term Term, LogPosition Last, LogIndex Commit)
+internal sealed record RecoveryReplica(
+    ShardId Shard, ReplicaLocation Place, Term Term, LogPosition Last, LogIndex Commit)
 {
     /// <summary>It votes for no candidate whose log ends before this entry.</summary>
     public LogPosition Promised { get; init; }
@@ -175,7 +178,7 @@ internal sealed record ReplicaSurvey(ShardId Shard, ReplicaPlace Place, Term Ter
     public ImmutableArray<Membership> Memberships { get; init; } = [Membership.Empty];
 
     /// <summary>The node of each replica in those memberships.</summary>
-    public ImmutableArray<ReplicaPlace> Places { get; init; } = [];
+    public ImmutableArray<ReplicaLocation> Places { get; init; } = [];
 
     /// <summary>
     /// The timestamp of its newest command, or for a standby replica the last time at which it was caught up, if that

@@ -11,70 +11,70 @@ internal sealed class ReplicaRecovery(Replica replica, RaftCore raft)
     // the replica reports the state Settling until it has applied a later entry.
     private LogIndex _forcedAt;
 
-    private ReplicaPlace Self => new(replica.Id, replica.Config.Node);
+    private ReplicaLocation Self => new(replica.Id, replica.Config.Node);
 
     private bool IsSettling =>
         raft.UnappliedChanges().Any(static next => next.Change.Transition == JointTransition.Forced)
         || (_forcedAt > LogIndex.Zero && _forcedAt == replica.Applied);
 
     /// <summary>Records that the replica applies a forced membership change.</summary>
-    public void NoteForced(LogIndex index) => _forcedAt = index;
+    public void RecordForcedChange(LogIndex index) => _forcedAt = index;
 
     /// <summary>Describes this replica for the recovery planner.</summary>
-    public ReplicaSurvey Survey()
+    public RecoveryReplica BuildReport()
     {
         SortedList<ReplicaId, NodeId> places = replica.Members.CopyPlaces();
         List<Membership> memberships = [raft.Membership];
         foreach ((LogIndex index, MembershipChange change, Membership result) in raft.UnappliedChanges())
         {
-            HostRecords.ReadPlaces(change.Context, places);
+            HostRecords.ReadChangeContext(change.Context, places);
             if (index <= raft.Commit) { memberships.Clear(); }
             memberships.Add(result);
         }
 
-        IEnumerable<ReplicaId> known = memberships.SelectMany(static membership => membership.All).Distinct();
-        bool holdsEntriesBack = replica.Gate.IsOn && raft.LastIndex > replica.Applied;
+        IEnumerable<ReplicaId> members = memberships.SelectMany(static membership => membership.All).Distinct();
+        bool holdsEntriesBack = replica.Gate.IsEnabled && raft.LastIndex > replica.Applied;
         bool hasState = !replica.IsBlank && !replica.IsTombstoned;
         return new(replica.Shard, Self, raft.Term, raft.Last, raft.Commit)
         {
-            Promised = raft.Promises,
+            Promised = raft.MaxAcknowledged,
             Memberships = [.. memberships],
-            Places = [.. known.Select(member => new ReplicaPlace(member, places.GetValueOrDefault(member)))],
-            LastStamp = holdsEntriesBack ? replica.Applying.Stamp : replica.LastStamp,
+            Places = [.. members.Select(member => new ReplicaLocation(member, places.GetValueOrDefault(member)))],
+            LastStamp = holdsEntriesBack ? replica.CurrentEntry.Stamp : replica.LastStamp,
             Revision = hasState ? replica.Revision : 0,
             States = Flag(replica.IsTombstoned, ReplicaStates.Removed)
                 | Flag(replica.IsHalted, ReplicaStates.Halted)
                 | Flag(replica.IsBlank, ReplicaStates.Wiped)
                 | Flag(raft.CanChangeMembership, ReplicaStates.Leading)
-                | Flag(raft.AwaitsPromises, ReplicaStates.AwaitingPromises)
+                | Flag(raft.AwaitsVoteFloor, ReplicaStates.AwaitingPromises)
                 | Flag(raft.IsForcing, ReplicaStates.Forcing)
                 | Flag(IsSettling, ReplicaStates.Settling)
-                | Flag(raft.HasUncommittedForce, ReplicaStates.Interrupted),
+                | Flag(raft.HasUncommittedForcedChange, ReplicaStates.Interrupted),
         };
 
         static ReplicaStates Flag(bool isSet, ReplicaStates state) => isSet ? state : ReplicaStates.None;
     }
 
-    /// <inheritdoc cref="RaftCore.WaivePromises"/>
+    /// <inheritdoc cref="RaftCore.WaiveVoteFloor"/>
     public void WaivePromises()
     {
         replica.MarkDirty();
-        raft.WaivePromises();
+        raft.WaiveVoteFloor();
     }
 
-    /// <summary>See <see cref="RaftCore.Force"/>.</summary>
-    public bool Force(ForcedElection election)
+    /// <summary>See <see cref="RaftCore.ForceMembership"/>.</summary>
+    public bool ForceElection(ForcedElection election)
     {
         if (replica.IsHalted) { return false; }
         if (replica.IsBlank) { return false; }
         if (!election.Electorate.Contains(Self)) { return false; }
         replica.MarkDirty();
         var context = new ByteWriter();
-        HostRecords.WritePlaces(context, election.Voters);
+        HostRecords.WriteChangeContext(context, election.Voters);
         replica.AddEpochTo(context);
         ImmutableArray<ReplicaId> electorate = [.. election.Electorate.Select(static place => place.Replica)];
         ImmutableArray<ReplicaId> voters = [.. election.Voters.Select(static place => place.Replica)];
-        if (!raft.Force(election.Term, electorate, voters, context.Detach())) { return false; }
+        if (!raft.ForceMembership(election.Term, electorate, voters, context.Detach())) { return false; }
         replica.Members.AddPlaces(election.Electorate);
         return true;
     }

@@ -15,7 +15,7 @@ namespace Quorate.Replication;
 /// cluster u64 | the lost member that the sender expects u64, or 0.
 /// </remarks>
 /// <param name="files">The data directory.</param>
-public sealed class SideWatch(IFileSystem files)
+public sealed class SplitBrainDetector(IFileSystem files)
 {
     private const byte Kind = 0x47;
     private const byte Format = 1;
@@ -23,22 +23,22 @@ public sealed class SideWatch(IFileSystem files)
     private readonly KnownMembers _known = new(files);
 
     // For each peer, the number of this side's lost members that its last reply listed.
-    private readonly Dictionary<NodeId, int> _compared = [];
+    private readonly Dictionary<NodeId, int> _lostCountByPeer = [];
     private volatile ClusterSide? _side;
 
     // Set when a request claims that this member was declared lost. The next round then contacts all known members.
-    private volatile bool _isPrompted;
+    private volatile bool _mayBeLost;
 
     /// <summary>
     /// Replies to another member's request; null if the bytes are a different kind of request. Thread-safe.
     /// </summary>
-    public byte[]? Answer(ReadOnlySpan<byte> question)
+    public byte[]? HandleRequest(ReadOnlySpan<byte> request)
     {
-        if (question is not [Kind, Format, ..]) { return null; }
-        var reader = new ByteReader(question[2..]);
-        (ClusterId cluster, NodeId givenUp) = (new(reader.U64()), new(reader.U64()));
+        if (request is not [Kind, Format, ..]) { return null; }
+        var reader = new ByteReader(request[2..]);
+        (ClusterId cluster, NodeId lost) = (new(reader.U64()), new(reader.U64()));
         if (!reader.AtEnd || _side is not { } side || cluster != side.Cluster) { return []; }
-        if (givenUp == side.Node) { _isPrompted = true; }
+        if (lost == side.Node) { _mayBeLost = true; }
         return side.Write();
     }
 
@@ -46,31 +46,31 @@ public sealed class SideWatch(IFileSystem files)
     /// <param name="cluster">The cluster.</param>
     /// <param name="self">This member.</param>
     /// <param name="peers">The other members.</param>
-    /// <param name="givenUp">The members that this one has declared lost.</param>
-    /// <param name="givenUpAt">
+    /// <param name="lost">The members that this one has declared lost.</param>
+    /// <param name="declaredLostAt">
     /// Returns the Unix time in milliseconds at which it declared the last of them lost.
     /// </param>
-    public void Describe(
-        ClusterId cluster, NodeId self, IReadOnlyList<KnownMember> peers, ImmutableSortedSet<NodeId> givenUp,
-        Func<long> givenUpAt)
+    public void BeginRound(
+        ClusterId cluster, NodeId self, IReadOnlyList<KnownMember> peers, ImmutableSortedSet<NodeId> lost,
+        Func<long> declaredLostAt)
     {
-        foreach (KnownMember peer in peers) { _known.Note(peer); }
-        foreach (NodeId member in givenUp.Where(member => _side?.HasGivenUp(member) != true))
+        foreach (KnownMember peer in peers) { _known.Merge(peer); }
+        foreach (NodeId member in lost.Where(member => _side?.HasDeclaredLost(member) != true))
         {
-            _known.Note(new(member, Math.Max(1, givenUpAt()), ""));
+            _known.Merge(new(member, Math.Max(1, declaredLostAt()), ""));
         }
 
-        ImmutableArray<NodeId> members = [self, .. peers.Select(static one => one.Id).Except(givenUp)];
+        ImmutableArray<NodeId> members = [self, .. peers.Select(static known => known.Id).Except(lost)];
         _known.Save(members);
-        _side = new(cluster, self, members, [.. _known.All.Where(one => givenUp.Contains(one.Id))]);
+        _side = new(cluster, self, members, [.. _known.All.Where(known => lost.Contains(known.Id))]);
     }
 
     /// <summary>
     /// Processes a reply. If this member must stop, returns the member that replied, and all members that must stop.
     /// </summary>
-    public (NodeId By, ImmutableArray<NodeId> Members)? Take(ReadOnlySpan<byte> answer)
+    public (NodeId By, ImmutableArray<NodeId> Members)? HandleReply(ReadOnlySpan<byte> reply)
     {
-        if (_side is not { } side || ClusterSide.Read(answer) is not { } other || other.Cluster != side.Cluster)
+        if (_side is not { } side || ClusterSide.Read(reply) is not { } other || other.Cluster != side.Cluster)
         {
             return null;
         }
@@ -81,31 +81,35 @@ public sealed class SideWatch(IFileSystem files)
 
         // Members of the same side merge their records, so that all use the earliest times and new members learn the
         // addresses.
-        foreach (KnownMember one in other.GivenUp.Where(one => side.HasGivenUp(one.Id))) { _known.Note(one); }
-        _compared[other.Node] = other.GivenUp.Count(one => side.HasGivenUp(one.Id));
+        foreach (KnownMember known in other.DeclaredLost.Where(known => side.HasDeclaredLost(known.Id)))
+        {
+            _known.Merge(known);
+        }
+
+        _lostCountByPeer[other.Node] = other.DeclaredLost.Count(known => side.HasDeclaredLost(known.Id));
         return null;
     }
 
     /// <summary>Ends a round. Returns the members to contact, each with its request.</summary>
-    public List<(KnownMember Member, byte[] Question)> Questions()
+    public List<(KnownMember Member, byte[] Question)> BuildRequests()
     {
-        List<(KnownMember, byte[])> questions = [];
-        bool isPrompted = _isPrompted;
-        if (isPrompted) { _isPrompted = false; }
-        if (_side is not { } side) { return questions; }
+        List<(KnownMember, byte[])> requests = [];
+        bool mayBeLost = _mayBeLost;
+        if (mayBeLost) { _mayBeLost = false; }
+        if (_side is not { } side) { return requests; }
         foreach (KnownMember member in _known.All)
         {
-            bool isGivenUp = side.HasGivenUp(member.Id);
+            bool isLost = side.HasDeclaredLost(member.Id);
             bool mayKnowMore = side.Members.Contains(member.Id)
-                && _compared.GetValueOrDefault(member.Id) < side.GivenUp.Length;
-            if (!(isPrompted || isGivenUp || mayKnowMore)) { continue; }
-            var question = new ByteWriter();
-            question.Raw([Kind, Format]);
-            question.U64(side.Cluster.Value);
-            question.U64(isGivenUp ? member.Id.Value : NodeId.None.Value);
-            questions.Add((member, question.ToArray()));
+                && _lostCountByPeer.GetValueOrDefault(member.Id) < side.DeclaredLost.Length;
+            if (!(mayBeLost || isLost || mayKnowMore)) { continue; }
+            var request = new ByteWriter();
+            request.Raw([Kind, Format]);
+            request.U64(side.Cluster.Value);
+            request.U64(isLost ? member.Id.Value : NodeId.None.Value);
+            requests.Add((member, request.ToArray()));
         }
 
-        return questions;
+        return requests;
     }
 }

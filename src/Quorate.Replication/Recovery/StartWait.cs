@@ -9,12 +9,12 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class StartWait(NodeCore node)
 {
-    private readonly SortedSet<NodeId> _unheard = [];
+    private readonly SortedSet<NodeId> _awaitedMembers = [];
 
     private bool IsWaiting
     {
-        get => node.IsHeldBack;
-        set => node.Publish(node.View with { IsHeldBack = value });
+        get => node.IsCampaignBlocked;
+        set => node.Publish(node.View with { IsCampaignBlocked = value });
     }
 
     /// <summary>
@@ -25,22 +25,23 @@ internal sealed class StartWait(NodeCore node)
     /// <summary>
     /// Reads the members to wait for from the first shard and the cluster group, once their replicas are open.
     /// </summary>
-    public void Opened()
+    public void OnReplicasOpened()
     {
         if (!IsWaiting) { return; }
         foreach (ShardId shard in (ShardId[])[ShardId.First, ShardId.Cluster])
         {
-            _unheard.UnionWith(node.Find(shard)?.Recovery.Survey().Places.Select(static place => place.Node) ?? []);
+            _awaitedMembers.UnionWith(
+                node.Find(shard)?.Recovery.BuildReport().Places.Select(static place => place.Node) ?? []);
         }
 
-        _unheard.ExceptWith([NodeId.None, node.Config.Node]);
+        _awaitedMembers.ExceptWith([NodeId.None, node.Config.Node]);
         EndIfDue();
     }
 
     /// <summary>Records that a frame has arrived from a member.</summary>
-    public void Heard(NodeId member)
+    public void RecordContact(NodeId member)
     {
-        if (IsWaiting) { _unheard.Remove(member); }
+        if (IsWaiting) { _awaitedMembers.Remove(member); }
     }
 
     /// <summary>Ends the wait if possible, or else contacts the silent members again.</summary>
@@ -49,20 +50,24 @@ internal sealed class StartWait(NodeCore node)
         if (!IsWaiting) { return; }
         EndIfDue();
         if (!IsWaiting || node.Now % node.Config.Raft.HeartbeatTicks != 0) { return; }
-        foreach (NodeId member in _unheard) { PeerFrame.AddGreeting(node.FrameTo(member), wantsAnswer: true); }
-        if (node.TakeoverWait.IsPending) { node.TakeoverWait.Ask(); }
+        foreach (NodeId member in _awaitedMembers) { PeerFrame.AddGreeting(node.FrameTo(member), wantsAnswer: true); }
+        if (node.TakeoverWait.IsPending) { node.TakeoverWait.QueryMembers(); }
     }
 
     private void EndIfDue()
     {
-        _unheard.ExceptWith(node.GivenUpMembers);
+        _awaitedMembers.ExceptWith(node.LostMembers);
 
         // A leader has ended its own wait, so a restart into a running cluster takes one round trip.
-        bool hasLeader = node.Find(node.Map.Keeper) is { Leader.IsNone: false };
-        if (node.IsStopping || (_unheard.Count > 0 && !hasLeader && node.Now < node.Config.StartWaitTicks)) { return; }
+        bool hasLeader = node.Find(node.Map.MapShard) is { Leader.IsNone: false };
+        if (node.IsStopping || (_awaitedMembers.Count > 0 && !hasLeader && node.Now < node.Config.StartWaitTicks))
+        {
+            return;
+        }
+
         bool mayBeTakenOver = !hasLeader && node.TakeoverWait.IsPending;
         bool isOverdue = mayBeTakenOver && node.Now >= node.Config.StartWaitTicks;
-        if (mayBeTakenOver && isOverdue == node.View.AwaitsStandby) { return; }
-        node.Publish(node.View with { IsHeldBack = mayBeTakenOver, AwaitsStandby = isOverdue });
+        if (mayBeTakenOver && isOverdue == node.View.AwaitsTakeoverCheck) { return; }
+        node.Publish(node.View with { IsCampaignBlocked = mayBeTakenOver, AwaitsTakeoverCheck = isOverdue });
     }
 }

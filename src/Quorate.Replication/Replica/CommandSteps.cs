@@ -19,7 +19,7 @@ internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSt
     private long _lastStepTick;
 
     /// <inheritdoc/>
-    public int StepWork { get; set; } = DefaultWork;
+    public int WorkPerStep { get; set; } = DefaultWork;
 
     /// <summary>True from <see cref="Defer"/> until the command is complete.</summary>
     public bool IsActive => _fiber is not null;
@@ -33,8 +33,8 @@ internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSt
     /// <summary>
     /// True if the next step must wait for a flush or for memory. The next tick or finished job retries it.
     /// </summary>
-    public bool IsWaiting => IsEngineBehind(replica.Engine) || WaitsForMemory ||
-        (StepWork < DefaultWork && _lastStepTick == loop.Now && replica.Buggify("slow-steps"));
+    public bool IsBlocked => IsEngineBehind(replica.Engine) || WaitsForMemory ||
+        (WorkPerStep < DefaultWork && _lastStepTick == loop.Now && replica.Buggify("slow-steps"));
 
     // A step may wait a long time for a compaction. A wait beyond this limit means that the disk is full or hung.
     private long MaxStallTicks => 10L * loop.Config.RequestTicks;
@@ -61,7 +61,7 @@ internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSt
     /// <returns>True if the command is complete.</returns>
     public bool TryFinish()
     {
-        if (IsWaiting) { return false; }
+        if (IsBlocked) { return false; }
         _lastStepTick = loop.Now;
         if (_fiber!.Run())
         {

@@ -8,12 +8,12 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class EngineJobs(ShardLoop loop, Replica replica)
 {
-    private const int DamagePause = 60; // In election timeouts.
+    private const int CompactionPauseTimeouts = 60; // In election timeouts.
 
     private long _retryTick;
 
     // Until this tick, a member without peers starts flushes but no compactions, because those would hit corrupt data.
-    private long _mergeTick;
+    private long _compactionResumeTick;
 
     /// <summary>True while jobs wait for a later tick.</summary>
     public bool IsPostponed => _retryTick != 0;
@@ -26,19 +26,19 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
         StorageEngine engine = replica.Engine;
         try
         {
-            while ((loop.Now < _mergeTick ? engine.NextJobWithoutMerges() : engine.NextJob()) is { } job)
+            while ((loop.Now < _compactionResumeTick ? engine.NextFlushOrCleanupJob() : engine.NextJob()) is { } job)
             {
                 replica.Run(new Job(this, replica.Shard, engine, job));
             }
         }
-        catch (CorruptFileException damage)
+        catch (CorruptFileException corruption)
         {
             // To choose a compaction, the engine reads the data that its filter needs. The exception is handled here,
             // because in most callers it would stop the node.
             Postpone();
-            HandleDamage(damage);
+            HandleCorruption(corruption);
         }
-        catch (DiskException refusal) when (FileJob.IsSurvivable(refusal))
+        catch (DiskException error) when (FileJob.IsTransient(error))
         {
             Postpone(); // Choosing a job reopens closed files, which can exceed the limit on open files.
         }
@@ -61,26 +61,31 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
     private void Postpone() => _retryTick = loop.Now + loop.Config.Raft.ElectionTicks;
 
     // A member without peers cannot be repaired, so it keeps serving what it can read.
-    private void HandleDamage(CorruptFileException damage)
+    private void HandleCorruption(CorruptFileException corruption)
     {
-        bool isAvoided = replica.Engine.TryAvoid(damage);
+        bool isFileExcluded = replica.Engine.TryExcludeCorruptFile(corruption);
         if (loop.View.HasPeers)
         {
-            loop.FoundDamage(replica, damage, canContinue: true);
+            loop.MarkDamaged(replica, corruption, canContinue: true);
             return;
         }
 
-        replica.NoteLastingDamage();
-        if (!isAvoided) { _mergeTick = loop.Now + ((long)DamagePause * loop.Config.Raft.ElectionTicks); }
-        string effect = isAvoided ? "compactions leave the file as it is" : "compactions fail, so writes will stop";
+        replica.MarkUnrepairable();
+        if (!isFileExcluded)
+        {
+            _compactionResumeTick = loop.Now + ((long)CompactionPauseTimeouts * loop.Config.Raft.ElectionTicks);
+        }
+
+        string effect =
+            isFileExcluded ? "compactions leave the file as it is" : "compactions fail, so writes will stop";
         loop.ReportAlarming(
             replica.Shard, "storage-damaged",
-            $"reason=\"{damage.Message}\" next=\"{effect}; run 'quorate backup --all --skip-damaged'\"");
+            $"reason=\"{corruption.Message}\" next=\"{effect}; run 'quorate backup --all --skip-damaged'\"");
     }
 
     private void Finished(StorageEngine engine, EngineJob job, Exception? failure)
     {
-        loop.NoteStatus(replica);
+        loop.MarkStatusChanged(replica);
         replica.Quiet.End();
         if (!replica.Uses(engine))
         {
@@ -91,7 +96,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
             return;
         }
 
-        if (failure is not (null or CorruptFileException) && !FileJob.IsSurvivable(failure)) { throw failure; }
+        if (failure is not (null or CorruptFileException) && !FileJob.IsTransient(failure)) { throw failure; }
         LogPosition before = engine.Flushed;
         engine.Complete(job, failed: failure is not null);
         if (failure is null)
@@ -99,15 +104,15 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
             Invariant.Holds(
                 engine.Flushed.Index >= before.Index && engine.Flushed.Index <= engine.Applied.Index,
                 $"flushed {engine.Flushed} after {before}, applied {engine.Applied}");
-            if (engine.Flushed.Index > before.Index) { replica.Flushed(); }
+            if (engine.Flushed.Index > before.Index) { replica.OnFlushed(); }
             Start();
             return;
         }
 
         Postpone();
-        if (failure is CorruptFileException damage)
+        if (failure is CorruptFileException corruption)
         {
-            HandleDamage(damage);
+            HandleCorruption(corruption);
             return;
         }
 
@@ -119,7 +124,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
     {
         public override string Name => $"{shard} {job.Name}";
 
-        public override bool IsMerge => job.IsMerge;
+        public override bool IsCompaction => job.IsLowPriority;
 
         public override void Run() => job.Run();
 

@@ -12,7 +12,7 @@ internal sealed partial class Replica
 
     private bool _isRemoved;
     private bool _isFlushWanted;
-    private int _level; // The highest feature level of any applied entry.
+    private int _appliedLevel; // The highest feature level of any applied entry.
     private int _logLevel; // The lower bound that the entries in the log set for the level of new ones.
     private LogPosition _unpublished; // The last applied entry before a partly applied one, if not published yet.
 
@@ -20,10 +20,10 @@ internal sealed partial class Replica
     public StandbyGate Gate { get; }
 
     /// <summary>The term and the timestamp of the command entry that is being applied, or was last.</summary>
-    public (Term Term, HybridTime Stamp) Applying { get; private set; }
+    public (Term Term, HybridTime Stamp) CurrentEntry { get; private set; }
 
     /// <summary>Prefetches the data that the newly appended entries will read when they are applied.</summary>
-    public void PrefetchFor()
+    public void PrefetchAppended()
     {
         if (IsHalted) { _toPrefetch.Clear(); } // A halted replica applies nothing, and must not read corrupt data.
         if (_steps.IsActive) { _toPrefetch.Clear(); } // The machine is in the middle of a command.
@@ -46,9 +46,9 @@ internal sealed partial class Replica
         Invariant.Holds(!IsHalted && !_isDiscarded, $"{Shard} applies entries while it is out of service");
         if (_steps.IsActive && !_steps.TryFinish())
         {
-            Probes.Deferred.Hit();
+            Probes.CommandSuspended.Hit();
             _jobs.Start();
-            if (!_steps.IsWaiting) { MarkDirty(); }
+            if (!_steps.IsBlocked) { MarkDirty(); }
             return;
         }
 
@@ -80,8 +80,8 @@ internal sealed partial class Replica
             switch (entry.Kind)
             {
                 case EntryKind.Empty:
-                    _clock.TermApplied(entry.Term);
-                    AskForEpoch();
+                    _clock.OnTermStartApplied(entry.Term);
+                    RequestEntryIfEpochDue();
                     break;
                 case EntryKind.Command:
                     if (_applier.TryApply(entry, MayPause ? time : null)) { break; }
@@ -98,26 +98,26 @@ internal sealed partial class Replica
             }
 
             _committed.Dequeue();
-            _log.Applied(entry);
+            _log.OnApplied(entry);
             position = entry.Position;
             AppliedBytes += entry.Payload.Length;
             if (_engine.IsMemTableFull) { budget = 0; } // A short command may write a lot, and a flush needs a publish.
-            if (_engine.IsSpilling || _replies.IsLarge) { budget = 0; }
-            if (_restore.AwaitsFlush || (_committed.Count > 0 && time?.IsSpentAfterStep() == true)) { budget = 0; }
-            if (_check.BeginsAt(entry.Index))
+            if (_engine.IsSpilling || _replies.UsesMuchMemory) { budget = 0; }
+            if (_restore.AwaitsFlush || (_committed.Count > 0 && time?.IsExhaustedAfterStep() == true)) { budget = 0; }
+            if (_consistencyCheck.BeginsAt(entry.Index))
             {
                 // A view shows the published state, and all replicas must hash the state at exactly this entry.
                 Publish(position);
                 position = default;
-                _check.BeginHash();
+                _consistencyCheck.BeginHash();
             }
         }
 
         if (position != default) { Publish(position); }
         if (_engine.Applied.Index - LogIndex.Max(_engine.Flushed.Index, _flushRequestedAt) > Config.FlushEntries || _isFlushWanted || Buggify("flush-early")) { RequestFlush(); }
-        FlushForLog();
+        FlushIfLogTooLarge();
         _isFlushWanted = false;
-        if (Buggify("compact-all")) { _engine.RequestCompaction(); }
+        if (Buggify("compact-all")) { _engine.RequestCompactAll(); }
         _jobs.Start();
         MarkDirty();
     }
@@ -126,16 +126,16 @@ internal sealed partial class Replica
     public long AppliedBytes { get; private set; }
 
     /// <summary>True while an entry is partly applied.</summary>
-    public bool IsUnfinished => _machine.IsUnfinished || _steps.IsActive || _applier.IsPaused;
+    public bool IsEntryPartlyApplied => _machine.IsUnfinished || _steps.IsActive || _applier.IsPaused;
 
     /// <summary>True while the replica is in its loop's <see cref="ApplyQueue"/>.</summary>
-    public bool WaitsToApply { get; set; }
+    public bool IsInApplyQueue { get; set; }
 
     /// <summary>The <see cref="IStateMachine.Revision"/> of the published state.</summary>
     public long Revision { get; private set; }
 
     /// <summary>A counter that changes with the published state, except by entries that only carry the time.</summary>
-    public ulong Changes { get; private set; }
+    public ulong ChangeCounter { get; private set; }
 
     /// <summary>The transactions in the published state.</summary>
     public TransactionCounts Transactions { get; private set; }
@@ -156,7 +156,7 @@ internal sealed partial class Replica
     public void FlushAfterSlice() => _isFlushWanted = true;
 
     // Commands that write little, such as pub/sub, never fill a memtable, but only a flush lets the log drop them.
-    private void FlushForLog()
+    private void FlushIfLogTooLarge()
     {
         if (_log.IsFlushDue(_engine.Flushed.Index)) { RequestFlush(); }
     }
@@ -164,21 +164,21 @@ internal sealed partial class Replica
     private void Publish(LogPosition position)
     {
         Invariant.Holds(!_steps.IsActive && !_applier.IsPaused, $"a half-applied entry follows {position}");
-        _machine.Finish(_engine);
+        _machine.FlushBufferedWrites(_engine);
         _engine.Publish(position);
-        _machine.NoteApplied(position.Index, _engine);
-        _restore.Published();
+        _machine.OnPublished(position.Index, _engine);
+        _restore.OnPublished();
         _raft.Applied(position.Index);
-        _loop.WriteMemory.Note(this);
-        PublishMap();
-        ReclaimIfWorthIt();
+        _loop.WriteMemory.Track(this);
+        PublishMetadata();
+        ReclaimIfDue();
 
         // Replies go out only after the publish, so that a client finds its write in the next view.
         _replies.Send();
         _loop.Host.Applied(Shard, position.Index);
         _reads.Serve();
         _loop.Host.Published(Shard);
-        _loop.ReopenGates();
+        _loop.RetryStandbyGates();
     }
 
     /// <summary>Abandons the snapshot that this replica is receiving.</summary>
@@ -188,13 +188,13 @@ internal sealed partial class Replica
     public void FailProposals() => _proposals.FailAll();
 
     /// <summary>The <see cref="IStateMachine.Access"/> of the published state. Any thread.</summary>
-    public AccessMark Access { get; private set; } = AccessMark.None;
+    public AccessVersion Access { get; private set; } = AccessVersion.None;
 
     /// <summary>The last result of <see cref="MeasureSize"/>. Any thread.</summary>
     public long LastSize { get; private set; }
 
     /// <summary>False while a restore fills the shard, or while it keeps the rows of a split's new shard.</summary>
-    public bool OwnsAllRows => !_restore.IsUnderWay && !Splits.IsOpen;
+    public bool OwnsAllRows => !_restore.IsActiveOrClosed && !Splits.RetainsChildRows;
 
     /// <summary>Measures the files and memtables, without the dead parts of value files.</summary>
     public long MeasureSize() => LastSize = _engine.DiskBytes - _engine.DeadValueBytes + _engine.UnflushedBytes;
@@ -203,58 +203,61 @@ internal sealed partial class Replica
     /// True if the cluster requires authentication (<c>IsLocked</c>), and this new, restored or recovered replica has
     /// not applied that setting yet. No client may reach it then. Any thread.
     /// </summary>
-    public bool AwaitsLock(KeyspaceList list) => list.IsLocked && (Shard == ShardId.First
+    public bool AwaitsAuthEnable(KeyspaceList list) => list.IsLocked && (Shard == ShardId.First
         ? !Access.RequiresLogin
         : !Access.IsLocked && list.Find(Shard) is { } keyspace && list.Find(keyspace.Name)?.Shard == Shard);
 
-    /// <summary>Its <see cref="QuotaGate.ContentOf"/> at the node's last report of its load.</summary>
-    public long ReportedContent { get; set; }
+    /// <summary>Its <see cref="QuotaGate.ContentBytesOf"/> at the node's last report of its load.</summary>
+    public long ReportedContentSize { get; set; }
 
     /// <inheritdoc cref="IStateMachine.ChangesAccess"/>
     public bool ChangesAccess(ReadOnlySpan<byte> command) => _machine.ChangesAccess(command);
 
     /// <summary>True for a plain write, which a backup pauses. Lease renewals are not paused.</summary>
     public bool IsPausable(ReadOnlySpan<byte> command) =>
-        !HostCommand.Is(command) && _machine.Transactions?.UrgencyOf(command) is null
+        !HostCommand.IsHostCommand(command) && _machine.Transactions?.UrgencyOf(command) is null
         && _machine.UrgencyOf(command) != CommandUrgency.MovesDeadline;
 
-    private void PublishMap()
+    private void PublishMetadata()
     {
         (Access, Revision, Transactions) =
             (_machine.Access, _machine.Revision, _machine.Transactions?.Counts ?? default);
-        Changes = unchecked(_engine.Writes - _applied.Writes);
-        Volume?.Published();
-        bool isKeeper = Shard == _loop.Map.Keeper ? _records.State is ClusterRecordsState.Kept or ClusterRecordsState.Frozen
+        ChangeCounter = unchecked(_engine.Writes - _applied.EngineWrites);
+        Volume?.OnPublished();
+        bool storesClusterRecords = Shard == _loop.Map.MapShard ? _records.State is ClusterRecordsState.Kept or ClusterRecordsState.Frozen
             : Shard == ShardId.Cluster && _records.State == ClusterRecordsState.Kept;
-        if (!isKeeper) { return; }
-        (ShardMap known, KeyspaceList keyspaces) = (_loop.Map, _cluster?.Keyspaces ?? KeyspaceList.Empty);
-        PlacementTable? table = KeepsMap ? _cluster?.Placements : null;
-        bool isSame = Shard == known.Keeper && ReferenceEquals(keyspaces, known.Keyspaces)
-            && ReferenceEquals(table, known.Placements) && Members.Placements == known.Members;
-        if (!isSame) { _loop.MapPublished(new(Shard, keyspaces, table, Members.Placements, _engine.Applied.Index)); }
+        if (!storesClusterRecords) { return; }
+        (ShardMap currentMap, KeyspaceList keyspaces) = (_loop.Map, _cluster?.Keyspaces ?? KeyspaceList.Empty);
+        PlacementTable? table = StoresPlacementMap ? _cluster?.Placements : null;
+        bool isUnchanged = Shard == currentMap.MapShard && ReferenceEquals(keyspaces, currentMap.Keyspaces)
+            && ReferenceEquals(table, currentMap.Placements) && Members.Placements == currentMap.Members;
+        if (!isUnchanged)
+        {
+            _loop.MapPublished(new(Shard, keyspaces, table, Members.Placements, _engine.Applied.Index));
+        }
     }
 
     /// <summary>Prepares to apply the commands of an entry.</summary>
     public void BeginEntry(Term term, HybridTime stamp, int level)
     {
         _applied.BeginRecord(stamp);
-        Applying = (term, stamp);
-        NoteLevel(level);
+        CurrentEntry = (term, stamp);
+        StoreLevel(level);
         if (_isEpochDue) { BeginEpoch(EntryMilliseconds); }
     }
 
     // Stores the level, so that a later leader knows it even if a member is down and cannot be polled.
-    private void NoteLevel(int level)
+    private void StoreLevel(int level)
     {
-        if (level <= _level) { return; }
-        _engine.Level = _level = level;
+        if (level <= _appliedLevel) { return; }
+        _engine.Level = _appliedLevel = level;
         _scratch.Clear();
         _scratch.VarUInt((ulong)level);
         _engine.Put(HostRecords.LevelKey, _scratch.Written);
         RaiseLevel();
     }
 
-    private void RaiseLevel() => _loop.RaiseLevel(Math.Max(_level, _logLevel));
+    private void RaiseLevel() => _loop.RaiseLevel(Math.Max(_appliedLevel, _logLevel));
 
     // The engine will not be published again, so the commands since the last publish have no known outcome.
     private void AbandonCommand()
@@ -266,21 +269,21 @@ internal sealed partial class Replica
     }
 
     /// <summary>Handles a command that bypasses the state machine, such as an internal one; otherwise false.</summary>
-    public bool TryApplyOwn(LogIndex index, ReadOnlySpan<byte> command, int level, ByteWriter reply)
+    public bool TryApplyInternal(LogIndex index, ReadOnlySpan<byte> command, int level, ByteWriter reply)
     {
-        if (HostCommand.Is(command)) { ApplyHostCommand(index, command, level, reply); }
-        else if (IsKeptElsewhere(command)) { _cluster!.RefuseElsewhere(reply); }
+        if (HostCommand.IsHostCommand(command)) { ApplyHostCommand(index, command, level, reply); }
+        else if (TargetsRecordsElsewhere(command)) { _cluster!.RejectClusterCommand(reply); }
         else { return false; }
         return true;
     }
 
     private void ApplyHostCommand(LogIndex index, ReadOnlySpan<byte> command, int level, ByteWriter reply)
     {
-        if (RestoreStep.Is(command)) { reply.U8((byte)_restore.Apply(command, index, level)); }
-        if (level >= FeatureLevel.ClusterGroup) { ApplyMove(command); }
+        if (RestoreStep.IsRestoreStep(command)) { reply.U8((byte)_restore.Apply(command, index, level)); }
+        if (level >= FeatureLevel.ClusterGroup) { ApplyRecordsMove(command); }
         if (level >= FeatureLevel.Placements) { ApplyPlacementChange(command, index, level); }
         if (level >= FeatureLevel.Splits) { Splits.Apply(command, index, level); }
-        if (level >= FeatureLevel.HostChecks) { _check.Apply(command, index, _scratch); }
+        if (level >= FeatureLevel.HostChecks) { _consistencyCheck.Apply(command, index, _scratch); }
         if (level >= FeatureLevel.Cleanups) { _cleanup.Apply(command, _clock.Applied); }
     }
 
@@ -296,26 +299,29 @@ internal sealed partial class Replica
         Membership before = _raft.Membership;
         _raft.Applied(entry.Index);
         Membership after = _raft.Membership;
-        _firstShard.NotePromotions(before);
-        if (KeepsMap) { Members.UpdateStandbys(before, change.Transition, _cluster!.Placements); }
+        _firstShard.RecordPromotions(before);
+        if (StoresPlacementMap) { Members.UpdateStandbys(before, change.Transition, _cluster!.Placements); }
         Members.StoreChange(_raft.LastIndex);
         if (HostCommand.ReadEpoch(command.GetValueOrDefault().Command.Span) is { } now) { BeginEpoch(now); }
-        else if (command is { } known) { _applier.ApplyWithMembership(entry, known); }
+        else if (command is { } attached) { _applier.ApplyWithMembership(entry, attached); }
 
         if (change.Transition == JointTransition.Forced)
         {
-            Recovery.NoteForced(entry.Index);
-            if (KeepsMap) { ChangeMap(new PlacementChange.SkipIds(), entry.Index); }
+            Recovery.RecordForcedChange(entry.Index);
+            if (StoresPlacementMap) { ChangePlacementMap(new PlacementChange.SkipIds(), entry.Index); }
         }
 
-        if (KeepsMap) { ChangeMap(new PlacementChange.Cluster(Members.Placements, Begins: false), entry.Index); }
+        if (StoresPlacementMap)
+        {
+            ChangePlacementMap(new PlacementChange.Cluster(Members.Placements, ActivatesMap: false), entry.Index);
+        }
 
         // The next entry records on every disk of the new group that this one is committed. A group that shrank from
         // two replicas to one could otherwise need the departed replica to learn that.
         _clock.WantsEntry = _raft.Role == Role.Leader;
 
         _engine.Publish(entry.Position);
-        Members.ReportChange();
+        Members.NotifyChanged();
         string voters = string.Join(',', after.Voters);
         string others = string.Join(',', after.All.Except(after.Voters));
         _loop.Report(Shard, "membership-changed", $"index={entry.Index} voters={voters} others={others}");
@@ -327,7 +333,7 @@ internal sealed partial class Replica
 
     private void ReadAppliedRecords()
     {
-        _engine.Level = _level = _engine.TryGet(HostRecords.LevelKey, out ReadOnlySpan<byte> level)
+        _engine.Level = _appliedLevel = _engine.TryGet(HostRecords.LevelKey, out ReadOnlySpan<byte> level)
             ? new ByteReader(level).Count(int.MaxValue)
             : FeatureLevel.First;
         _applied.Load(_engine, Directory, _clock);
@@ -335,7 +341,7 @@ internal sealed partial class Replica
     }
 
     // Installs the snapshot that Raft accepted (Raft paper, section 7): its engine replaces ours, and the log restarts.
-    private void UseSnapshot(SnapshotMeta snapshot, WalBatch batch)
+    private void InstallReceivedSnapshot(SnapshotMeta snapshot, WalBatch batch)
     {
         AbandonCommand();
         StorageEngine old = _engine;
@@ -344,28 +350,28 @@ internal sealed partial class Replica
         old.Dispose();
         _snapshots.DeleteGeneration(oldGeneration);
         IsBlank = false;
-        ForgetDamage();
+        ClearDamage();
 
         if (_committed.Count > 0) { Probes.SnapshotOverLog.Hit(); }
         _committed.Clear();
         _log.Reset();
         Members.LoadSnapshot();
-        _check.EndHash();
-        _check.Load();
+        _consistencyCheck.EndHash();
+        _consistencyCheck.Load();
         _restore.Open();
-        _machine.NoteApplied(snapshot.Position.Index, _engine);
+        _machine.OnPublished(snapshot.Position.Index, _engine);
         ReadClusterRecords();
         Splits.Load();
-        ResetForgotten();
+        ResetObsoleteCount();
         ReadAppliedRecords();
         batch.AddReset(Shard, snapshot.Position);
         RaiseLevel();
         _raft.Applied(snapshot.Position.Index);
-        PublishMap();
+        PublishMetadata();
         _proposals.CompleteFromSnapshot();
         _reads.Serve();
         _loop.Host.Published(Shard);
-        Splits.OfferChildState();
+        Splits.CreateChildWhenFlushed();
         _loop.Report(Shard, "snapshot-installed", $"index={snapshot.Position.Index} term={snapshot.Position.Term}");
     }
 }

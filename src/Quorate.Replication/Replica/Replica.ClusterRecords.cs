@@ -8,17 +8,17 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed partial class Replica
 {
-    private ClusterRecordsPlace _records = null!; // Set whenever the store is opened or replaced.
+    private ClusterRecordsLocation _records = null!; // Set whenever the store is opened or replaced.
     private bool _isStepInFlight;
 
     /// <summary>Where the records are, as far as this group knows.</summary>
-    public ClusterRecordsPlace ClusterRecords => _records;
+    public ClusterRecordsLocation ClusterRecords => _records;
 
     /// <summary>True if this is the cluster group and it has adopted the records. See ClusterMove.md.</summary>
-    public bool KeepsMap => Shard == ShardId.Cluster && _records.State == ClusterRecordsState.Kept;
+    public bool StoresPlacementMap => Shard == ShardId.Cluster && _records.State == ClusterRecordsState.Kept;
 
     /// <summary>The command with which the cluster group takes over the frozen records.</summary>
-    public ReadOnlyMemory<byte> Adoption => HostCommand.Adopt(_engine, _cluster!.ClusterRecords.Lower.Span, _cluster.ClusterRecords.Upper.Span);
+    public ReadOnlyMemory<byte> AdoptRecordsCommand => HostCommand.Adopt(_engine, _cluster!.ClusterRecords.Lower.Span, _cluster.ClusterRecords.Upper.Span);
 
     /// <summary>True while replies must wait until the first shard has applied the same membership change.</summary>
     public bool HoldsReplies => _firstShard.AwaitsRemoval || _firstShard.AwaitsPromotion();
@@ -31,18 +31,18 @@ internal sealed partial class Replica
         Propose(new HostRequest(_ => _isStepInFlight = false) { Shard = Shard, Command = step });
     }
 
-    private bool IsKeptElsewhere(ReadOnlySpan<byte> command) =>
-        _records.State != ClusterRecordsState.Kept && _cluster is not null && _cluster.IsAboutCluster(command);
+    private bool TargetsRecordsElsewhere(ReadOnlySpan<byte> command) =>
+        _records.State != ClusterRecordsState.Kept && _cluster is not null && _cluster.IsClusterCommand(command);
 
     private void ReadClusterRecords()
     {
-        _records = ClusterRecordsPlace.Read(Shard, _engine);
+        _records = ClusterRecordsLocation.Read(Shard, _engine);
         if (Shard == ShardId.Cluster) { Members.LoadStandbys(); }
     }
 
-    private void ApplyMove(ReadOnlySpan<byte> command)
+    private void ApplyRecordsMove(ReadOnlySpan<byte> command)
     {
-        ClusterRecordsPlace after = HostCommand.Apply(command, Members.Voters, _records, _engine);
+        ClusterRecordsLocation after = HostCommand.Apply(command, Members.Voters, _records, _engine);
         if (ReferenceEquals(after, _records)) { return; }
         bool isAdopted = _records.State == ClusterRecordsState.Awaited;
         _records = after;
@@ -61,11 +61,11 @@ internal sealed partial class Replica
 
     private void ApplyPlacementChange(ReadOnlySpan<byte> command, LogIndex index, int level)
     {
-        if (!KeepsMap) { return; }
+        if (!StoresPlacementMap) { return; }
         PlacementChange? change = HostCommand.ReadPlacementChange(command, Members.Placements, level);
-        if (change is not null) { ChangeMap(change, index); }
+        if (change is not null) { ChangePlacementMap(change, index); }
     }
 
-    private void ChangeMap(PlacementChange change, LogIndex index) =>
+    private void ChangePlacementMap(PlacementChange change, LogIndex index) =>
         _cluster!.ChangePlacements(change, index, _engine);
 }

@@ -9,24 +9,25 @@ internal sealed partial class Replica
     private bool _isEpochDue; // The state is from an offline restore, and no entry has supplied a time yet.
 
     /// <summary>The Unix time of the entry that is being applied.</summary>
-    public long EntryMilliseconds => Applying.Stamp.UnixMilliseconds;
+    public long EntryMilliseconds => CurrentEntry.Stamp.UnixMilliseconds;
 
     /// <summary>Stores the next epoch, and opens the machine again so that it reads it.</summary>
     /// <param name="now">The Unix time.</param>
-    /// <param name="after">The Unix time that the epoch of the restored backup had reached.</param>
-    public void BeginEpoch(long now, long after = 0)
+    /// <param name="restoredEpochTime">The Unix time that the epoch of the restored backup had reached.</param>
+    public void BeginEpoch(long now, long restoredEpochTime = 0)
     {
-        _machine.Finish(_engine);
-        if (Splits.IsOpen) { SplitChildState.KeepEpoch(_engine); }
-        HistoryEpoch.Read(_engine).Next(now, _clock.Applied, HistoryEpoch.ReadDue(_engine) ?? after).Write(_engine);
+        _machine.FlushBufferedWrites(_engine);
+        if (Splits.RetainsChildRows) { SplitChildState.SaveEpoch(_engine); }
+        HistoryEpoch.Read(_engine).Next(now, _clock.Applied, HistoryEpoch.ReadPending(_engine) ?? restoredEpochTime)
+            .Write(_engine);
         _isEpochDue = false;
         _restore.OpenMachine();
-        _machine.NoteOutage(_clock.Applied, now, long.MaxValue, _engine);
+        _machine.OnOutage(_clock.Applied, now, long.MaxValue, _engine);
     }
 
-    private void ReadEpoch() => _isEpochDue = HistoryEpoch.ReadDue(_engine) is not null;
+    private void ReadEpoch() => _isEpochDue = HistoryEpoch.ReadPending(_engine) is not null;
 
-    private void AskForEpoch() => _clock.WantsEntry |= _isEpochDue && _raft.Role == Role.Leader;
+    private void RequestEntryIfEpochDue() => _clock.WantsEntry |= _isEpochDue && _raft.Role == Role.Leader;
 
     /// <summary>
     /// Makes a forced membership change begin an epoch. Such an entry has no timestamp or feature level, so its leader
@@ -36,6 +37,6 @@ internal sealed partial class Replica
     {
         if (_loop.Level < FeatureLevel.HistoryEpochs || Shard == ShardId.Cluster || Volume is not null) { return; }
         long now = Math.Max(_loop.UnixMilliseconds, _clock.LastStamp.UnixMilliseconds);
-        EntryPayload.Add(forcedContext, new QueuedCommand(0, 0, LogIndex.Zero, HostCommand.BeginEpoch(now)));
+        EntryPayload.WriteCommand(forcedContext, new QueuedCommand(0, 0, LogIndex.Zero, HostCommand.BeginEpoch(now)));
     }
 }

@@ -6,34 +6,34 @@ internal sealed partial class Replica
     private bool _hasReportedRecall;
 
     /// <summary>True if the recall has ended, and its result has yet to be logged. See Recall.md.</summary>
-    public bool HasRecallToReport => !_hasReportedRecall && _raft.Recalled is not null;
+    public bool HasRecallToReport => !_hasReportedRecall && _raft.RecallResult is not null;
 
     /// <summary>Allows campaigns, because the member's <see cref="StartWait"/> has ended.</summary>
     public void AllowCampaigns()
     {
-        if (!_raft.IsHeldBack) { return; }
-        _raft.IsHeldBack = false;
-        CampaignIfAlone();
+        if (!_raft.IsCampaignDisabled) { return; }
+        _raft.IsCampaignDisabled = false;
+        CampaignIfSoleVoter();
         MarkDirty();
     }
 
-    /// <summary>Turns <see cref="Raft.RaftCore.SavesCommit"/> on for the rest of this run.</summary>
-    public void SaveCommits()
+    /// <summary>Turns <see cref="Raft.RaftCore.PersistsCommitIndex"/> on for the rest of this run.</summary>
+    public void EnableCommitPersistence()
     {
-        if (_raft.SavesCommit) { return; }
-        _raft.SavesCommit = true;
+        if (_raft.PersistsCommitIndex) { return; }
+        _raft.PersistsCommitIndex = true;
         MarkDirty();
     }
 
     // A sole voter need not wait for an election timeout.
-    private void CampaignIfAlone()
+    private void CampaignIfSoleVoter()
     {
         if (!IsTombstoned && _raft.Membership.Voters.Length == 1 && IsVoter) { _raft.Campaign(); }
     }
 
     private void ReportRecall()
     {
-        if (_hasReportedRecall || _raft.Recalled is not { } recalled) { return; }
+        if (_hasReportedRecall || _raft.RecallResult is not { } recalled) { return; }
         _hasReportedRecall = true;
         string detail = $"replica={Id} term={recalled.Term} log={recalled.Last} others={recalled.Floor}";
         _loop.Report(Shard, recalled.Missing == 0 ? "promises-recalled" : "promises-not-recalled", recalled.Missing == 0

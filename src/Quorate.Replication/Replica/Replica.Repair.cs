@@ -21,7 +21,7 @@ internal sealed partial class Replica
     /// its log in memory. If that log grows too large, a leader exists that can rebuild it, so it stops waiting.
     /// </summary>
     public bool CanBeReplaced => _raft.Role != Role.Leader && !_quarantine.HasJob
-        && (_raft.CanBeSpared || (IsHalted && _raft.LogBytes > Config.MaxWaitingBytes));
+        && (_raft.CanBeDiscarded || (IsHalted && _raft.LogBytes > Config.MaxWaitingBytes));
 
     /// <summary>True if the replica is damaged and <see cref="CanBeReplaced"/>.</summary>
     public bool IsDueForReplacement => !IsTombstoned && Damage is not null && CanBeReplaced;
@@ -33,50 +33,51 @@ internal sealed partial class Replica
     public bool IsBlank { get; private set; }
 
     /// <summary>False during a repair, when the replica may be behind its earlier state.</summary>
-    public bool IsRepaired => _quarantine.Mark is null;
+    public bool IsRepaired => _quarantine.Marker is null;
 
     /// <summary>The highest generation (numbered engine directory) in use or reserved for a snapshot.</summary>
     public int LastGeneration => _snapshots.LastGeneration;
 
     /// <summary>The term and the vote, which survive the loss of the engine's files.</summary>
-    public HardState KeptState => new(_raft.Term, _raft.Vote, LogIndex.Zero);
+    public HardState RetainedHardState => new(_raft.Term, _raft.Vote, LogIndex.Zero);
 
     /// <summary>The log position that a candidate must have reached to get the vote of a replacement.</summary>
-    public LogPosition Promises => _raft.Promises;
+    public LogPosition PromisedPosition => _raft.MaxAcknowledged;
 
     /// <summary>True if the state is intact, and the log has reached all that the replica acknowledged.</summary>
-    public bool IsRebuilt => !IsBlank && Damage is null && _raft.HoldsWhatItPromised;
+    public bool IsRebuilt => !IsBlank && Damage is null && _raft.HasReachedVoteFloor;
 
     /// <summary>True if the file belongs to the state that is in use.</summary>
     public bool Uses(string path) =>
         path.StartsWith(ReplicaStore.Generation(Directory, _generation) + "/", StringComparison.Ordinal);
 
-    /// <summary>Records that the files are corrupt; see <see cref="ShardLoop.FoundDamage"/>.</summary>
-    public void NoteDamage(CorruptFileException damage, bool canContinue)
+    /// <summary>Records that the files are corrupt; see <see cref="ShardLoop.MarkDamaged"/>.</summary>
+    public void MarkDamaged(CorruptFileException damage, bool canContinue)
     {
-        if (Damage is null) { _raft.AskToBeSpared(_loop.NextStream()); }
+        if (Damage is null) { _raft.BeginDiscardCheck(_loop.NextUniqueId()); }
         Damage ??= damage;
         MarkDirty();
         if (canContinue || IsHalted) { return; }
         IsHalted = true;
         AbandonCommand();
-        _check.EndHash();
+        _consistencyCheck.EndHash();
     }
 
-    /// <inheritdoc cref="ReplicaReports.NoteLastingDamage"/>
-    public void NoteLastingDamage() => _reports.NoteLastingDamage();
+    /// <inheritdoc cref="ReplicaReports.MarkUnrepairable"/>
+    public void MarkUnrepairable() => _reports.MarkUnrepairable();
 
     /// <summary>Continues the counters of a damaged replica, so that late replies to it are not misread.</summary>
-    public void Replace(Replica damaged)
+    public void InheritCounters(Replica damaged)
     {
-        _proposals.ContinueAfter(damaged._proposals.Numbers);
+        _proposals.ContinueAfter(damaged._proposals.SequenceSource);
         _reads.ContinueAfter(damaged._reads.LastContext);
-        _check.ContinueAfter(damaged._check);
+        _consistencyCheck.ContinueAfter(damaged._consistencyCheck);
         (ScrubbedBytes, ScrubDamage) = (damaged.ScrubbedBytes, damaged.ScrubDamage);
     }
 
     /// <summary>The numbers that a later replica of this shard must not reuse in this run of the node.</summary>
-    public UsedNumbers Used => new(_proposals.Numbers, _reads.LastContext, LastGeneration, _engine.Applied.Index);
+    public UsedNumbers UsedIdentifiers =>
+        new(_proposals.SequenceSource, _reads.LastContext, LastGeneration, _engine.Applied.Index);
 
     /// <summary>Continues the numbers of the previous replica. No request may be pending yet.</summary>
     public void ContinueAfter(in UsedNumbers used)
@@ -86,11 +87,11 @@ internal sealed partial class Replica
     }
 
     // A snapshot has replaced the corrupt files.
-    private void ForgetDamage() => (Damage, IsHalted, _reports.HasLastingDamage) = (null, false, false);
+    private void ClearDamage() => (Damage, IsHalted, _reports.IsUnrepairable) = (null, false, false);
 
     private void TickRepair()
     {
-        if (Damage is not null && Now % Config.Raft.HeartbeatTicks == 0) { TransferToBest(_raft.CanTakeOver); }
+        if (Damage is not null && Now % Config.Raft.HeartbeatTicks == 0) { TransferToBestVoter(_raft.CanTakeOver); }
         _quarantine.Tick();
     }
 }

@@ -15,7 +15,7 @@ internal sealed partial class Replica
 {
     private const int ReclaimDivisor = 8;
     private const int AdaptTicks = 10;
-    private const int KeptBytes = 256; // The capacity that a trimmed buffer retains.
+    private const int RetainedBufferBytes = 256; // The capacity that a trimmed buffer retains.
 
     private readonly ShardLoop _loop;
     private readonly EngineKeys _keys;
@@ -30,19 +30,19 @@ internal sealed partial class Replica
     private readonly WriteThrottle _throttle;
     private readonly CommandAdmission _admission;
     private readonly ProposalQueue _proposals;
-    private readonly LeaderQueue _queue;
+    private readonly LeaderQueue _leaderQueue;
     private readonly AppliedCommands _applied;
     private readonly ReplyQueue _replies;
     private readonly EntryApplier _applier;
     private readonly ReadQueue _reads;
     private readonly ReplicaClock _clock;
     private readonly SnapshotTransfers _snapshots;
-    private readonly ReplicaCheck _check;
+    private readonly ReplicaCheck _consistencyCheck;
     private readonly ShardRestore _restore;
     private readonly StoreUpkeep _upkeep;
     private readonly ReplicaCleanup _cleanup;
     private readonly CommandSteps _steps;
-    private readonly ReachWatch? _reach;
+    private readonly ReachabilityMonitor? _reach;
     private readonly EngineJobs _jobs;
     private readonly FirstShardWatch _firstShard;
     private readonly ReplicaQuarantine _quarantine;
@@ -52,30 +52,31 @@ internal sealed partial class Replica
     private LogIndex _flushRequestedAt; // The applied index at the last request for a flush.
     private bool _isDiscarded;
     private bool _isHeartbeatDue; // The next heartbeats are periodic ones, and go in urgent frames.
-    private long _forgottenBefore;
+    private long _obsoleteAtLastReclaim;
 
     /// <summary>Opens the replica's files. Any thread. The loop calls <see cref="AfterOpen"/> next.</summary>
     /// <param name="loop">The loop that will own the replica.</param>
     /// <param name="descriptor">The shard's configuration at its creation.</param>
     /// <param name="self">The replica's id.</param>
     /// <param name="recovered">The replica's records in the node's WAL.</param>
-    /// <param name="life">A unique incarnation id; 0 for a new replica, which has no earlier votes or entries.</param>
+    /// <param name="incarnation">A unique incarnation id; 0 for a new replica, which has no earlier votes or entries.</param>
     /// <param name="random">Randomizes election timeouts.</param>
     /// <param name="used">The numbers that earlier replicas of the shard have used in this run.</param>
     public Replica(
-        ShardLoop loop, ShardDescriptor descriptor, ReplicaId self, RecoveredShard? recovered, ulong life, Prng random,
+        ShardLoop loop, ShardDescriptor descriptor, ReplicaId self, RecoveredShard? recovered, ulong incarnation,
+        Prng random,
         UsedNumbers used = default)
     {
         _loop = loop;
         Shard = descriptor.Shard;
         Id = self;
-        (IsSystem, Log) = (ShardLoop.IsSystemShard(Shard), loop.LogOf(Shard));
+        (IsSystem, WalLane) = (ShardLoop.IsSystemShard(Shard), loop.LogOf(Shard));
         Directory = ReplicaStore.DirectoryOf(Shard);
         _machine = loop.Config.Machines(descriptor.Shard, descriptor.Machine) ??
             throw new WrongDataDirectoryException(
                 $"{Shard} holds a state machine of kind {descriptor.Machine}, which this build does not know; use a newer build");
-        if (descriptor.Slots != default) { _machine.Hold(descriptor.Slots); }
-        _keys = DataDirectorySeed.KeysOf(_machine) with
+        if (descriptor.Slots != default) { _machine.SetInitialSlots(descriptor.Slots); }
+        _keys = DataDirectorySeed.EngineKeysOf(_machine) with
         {
             CreateFilter = CreateFilter,
             SortsNewestFirst = _machine.SortsNewestFirst,
@@ -86,16 +87,16 @@ internal sealed partial class Replica
         Volume?.CreateDirectory();
         _quarantine = new(loop, this);
         _quarantine.Open();
-        RepairMark? mark = _quarantine.Mark;
+        RepairMark? mark = _quarantine.Marker;
         LogIndex released = mark is null && recovered is not null ? recovered.Released.Index : LogIndex.Zero;
         (_engine, _generation) = ReplicaStore.OpenEngine(
             Files, Directory, Config.Engine, _keys, loop.Cache, released,
-            first: Math.Max(mark?.Through ?? 0, used.Generation) + 1,
-            damaged: _quarantine.IsPending ? mark!.Through : 0);
+            first: Math.Max(mark?.LastDamagedGeneration ?? 0, used.Generation) + 1,
+            lastDamaged: _quarantine.IsPending ? mark!.LastDamagedGeneration : 0);
         IsBlank = mark is not null && _engine.Flushed.Index == LogIndex.Zero;
         _applied = new(Config.DedupeEntries);
         _clock = new(this, _machine);
-        _check = new(loop, this, _machine);
+        _consistencyCheck = new(loop, this, _machine);
         _restore = new(loop, this, _machine, _clock);
         Members = new(loop, this, _scratch);
         Splits = new(loop, this, _machine, _clock);
@@ -106,13 +107,13 @@ internal sealed partial class Replica
             _restore.Open();
             ReadClusterRecords();
             Splits.Load();
-            ResetForgotten();
-            _check.Open(isRepaired: mark is not null);
+            ResetObsoleteCount();
+            _consistencyCheck.Open(isRepaired: mark is not null);
             ReadAppliedRecords();
             _raft = new(Shard, Id, Config.Raft, StateFrom(recovered, membership) with
             {
-                Incarnation = life,
-                Promised = mark?.Promised ?? LogPosition.Zero,
+                Incarnation = incarnation,
+                PermanentVoteFloor = mark?.VoteFloor ?? LogPosition.Zero,
             }, random);
         }
         catch
@@ -125,29 +126,29 @@ internal sealed partial class Replica
         Gate = new(loop, this, _raft, _committed);
         _jobs = new(loop, this);
         _log = new(loop, _raft);
-        _reports = new(loop, this, _raft, _machine, _check);
+        _reports = new(loop, this, _raft, _machine, _consistencyCheck);
         _throttle = new(this);
         _upkeep = new(loop, this, _machine, _log);
         _cleanup = new(loop, this, _machine.Cleanups);
         _proposals = new(loop, this, _raft, _applied);
-        _queue = new(loop, this, _raft, _machine, _proposals, new(_applied), _throttle, _clock, _log.Payloads);
-        _admission = new(loop, this, _machine, _proposals, _queue, _throttle);
+        _leaderQueue = new(loop, this, _raft, _machine, _proposals, new(_applied), _throttle, _clock, _log.Payloads);
+        _admission = new(loop, this, _machine, _proposals, _leaderQueue, _throttle);
         _replies = new(this);
-        _applier = new(this, _machine, _clock, _steps, _queue, _applied, _proposals, _replies, _restore);
+        _applier = new(this, _machine, _clock, _steps, _leaderQueue, _applied, _proposals, _replies, _restore);
         _reads = new(loop, this, _raft, _clock);
         _snapshots = new(loop, this, _raft, descriptor.Machine, _keys);
-        HandOvers = new(_loop, this, _raft);
-        _reach = _machine.WatchesMembers ? new(loop, this) : null;
+        LeadershipTransfers = new(_loop, this, _raft);
+        _reach = _machine.TracksReachability ? new(loop, this) : null;
         _firstShard = new(loop, this, _raft);
         Peers = new(loop, this, _raft);
-        MemberChanges = new(loop, this, _raft, _cluster, _queue, _applied, _firstShard);
+        MemberChanges = new(loop, this, _raft, _cluster, _leaderQueue, _applied, _firstShard);
         Recovery = new(this, _raft);
         Sleep = new(loop, this, _raft, _clock, _jobs, _log);
         Quiet = new(loop, this, _raft, _clock, _reports, _cleanup, _upkeep);
         if (used.Requests is not null) { ContinueAfter(used); }
         IsTombstoned = recovered?.Tombstones.Contains(Id) ?? false;
-        _raft.IsHeldBack = loop.View.IsHeldBack;
-        CampaignIfAlone();
+        _raft.IsCampaignDisabled = loop.View.IsCampaignBlocked;
+        CampaignIfSoleVoter();
     }
 
     public ShardId Shard { get; }
@@ -161,7 +162,7 @@ internal sealed partial class Replica
     public bool IsSystem { get; }
 
     /// <summary>The WAL lane (ordered sequence of batches) for the replica's records.</summary>
-    public LogLane Log { get; }
+    public LogLane WalLane { get; }
 
     /// <summary>The shard's directory. The engine's files are in a generation below it.</summary>
     public string Directory { get; }
@@ -173,7 +174,7 @@ internal sealed partial class Replica
     public bool IsDirty { get; set; }
 
     /// <summary>True while the replica is in the loop's list of changed statuses.</summary>
-    public bool IsNoted { get; set; }
+    public bool IsStatusDirty { get; set; }
 
     public NodeConfig Config => _loop.Config;
 
@@ -225,7 +226,7 @@ internal sealed partial class Replica
     public Term Term => _raft.Term;
 
     /// <summary>The highest feature level of an applied entry. A build without that level must stop.</summary>
-    public int AppliedLevel => _level;
+    public int AppliedLevel => _appliedLevel;
 
     /// <summary>The known leader, or none.</summary>
     public ReplicaId Leader => _raft.Leader;
@@ -255,28 +256,29 @@ internal sealed partial class Replica
     public bool IsLogBacklogged => _log.IsBacklogged(_engine.Flushed.Index);
 
     /// <summary>True if this replica is the leader, and another voter could take over.</summary>
-    public bool HoldsLeadership => !IsTombstoned && _raft.Role == Role.Leader && _raft.Membership.Voters.Length > 1;
+    public bool CanTransferLeadership =>
+        !IsTombstoned && _raft.Role == Role.Leader && _raft.Membership.Voters.Length > 1;
 
     /// <summary>True if this replica is the leader, and no membership change is in progress.</summary>
     public bool CanChangeMembers => _raft.CanChangeMembership;
 
     /// <summary>True for a new replica that has not received the state yet, or one whose state was damaged.</summary>
-    public bool KnowsNoMembers => _raft.Membership.Voters.IsEmpty;
+    public bool IsUninitialized => _raft.Membership.Voters.IsEmpty;
 
     /// <inheritdoc cref="ReplicaSleep.IsAsleep"/>
     public bool IsAsleep => Sleep.IsAsleep;
 
     /// <summary>True if a component needs every tick, and processing by the loop after it.</summary>
     public bool HasWork => !(
-        _admission.IsIdle && _proposals.IsIdle && _queue.IsIdle && _reads.IsIdle && _snapshots.IsIdle &&
-        _committed.Count == 0 && HandOvers.IsIdle && !_replies.HasHeld && !_clock.WantsEntry &&
-        !_throttle.IsSlowed && _check.IsIdle && Damage is null && IsRepaired && !_jobs.IsPostponed);
+        _admission.IsIdle && _proposals.IsIdle && _leaderQueue.IsIdle && _reads.IsIdle && _snapshots.IsIdle &&
+        _committed.Count == 0 && LeadershipTransfers.IsIdle && !_replies.HasHeldReplies && !_clock.WantsEntry &&
+        !_throttle.IsThrottled && _consistencyCheck.IsIdle && Damage is null && IsRepaired && !_jobs.IsPostponed);
 
     /// <summary>True if the replica needs no ticks, so that it may sleep.</summary>
-    public bool IsIdle => !HasWork && _machine.NextDeadline is null && !_check.IsDue;
+    public bool IsIdle => !HasWork && _machine.NextDeadline is null && !_consistencyCheck.IsDue;
 
     /// <summary>True if a leader should begin a comparison of the replicas or a cleanup.</summary>
-    public bool IsPeriodicWorkDue => _check.IsDue || _cleanup.IsDue;
+    public bool IsPeriodicWorkDue => _consistencyCheck.IsDue || _cleanup.IsDue;
 
     /// <summary>The shard's clock as this replica estimates it, including the time that a leader has slept.</summary>
     public long ClockNow => _clock.Estimate + Sleep.UncountedMilliseconds;
@@ -285,7 +287,7 @@ internal sealed partial class Replica
     public bool HasMemoryToRelease => !_isDiscarded && !IsTombstoned && _engine.UnflushedBytes + LogBytes > 0;
 
     /// <summary>False while a snapshot transfer needs the entries that a flush would release.</summary>
-    public bool FlushShortensLog => _engine.Flushed.Index < _snapshots.LastDroppable;
+    public bool FlushShortensLog => _engine.Flushed.Index < _snapshots.MaxCompactableIndex;
 
     /// <summary>True while a requested flush is in progress.</summary>
     public bool IsFlushing => !_isDiscarded && !_jobs.IsPostponed && _flushRequestedAt > _engine.Flushed.Index;
@@ -296,11 +298,11 @@ internal sealed partial class Replica
     /// <inheritdoc cref="ReadQueue.LastServedRound"/>
     public ReadProof? LastServedRound => _reads.LastServedRound;
 
-    /// <inheritdoc cref="ReplicaClock.OfLeader"/>
-    public long? LeaderClock => _clock.OfLeader;
+    /// <inheritdoc cref="ReplicaClock.LeaderTime"/>
+    public long? LeaderClock => _clock.LeaderTime;
 
-    /// <inheritdoc cref="SnapshotTransfers.Sent"/>
-    public IEnumerable<SentCopy> Sent => _snapshots.Sent;
+    /// <inheritdoc cref="SnapshotTransfers.Outgoing"/>
+    public IEnumerable<SnapshotSendStatus> OutgoingSnapshots => _snapshots.Outgoing;
 
     public ByteWriter FrameTo(NodeId node) => _loop.FrameTo(node, isUrgent: IsSystem);
 
@@ -320,24 +322,24 @@ internal sealed partial class Replica
     public void Propose(ProposeRequest request) => _admission.Propose(request);
 
     /// <summary>Receives commands that another member has forwarded to this one as the leader.</summary>
-    public void Forwarded(NodeId origin, List<QueuedCommand> commands) =>
-        _admission.Forwarded(origin, commands, isOfOtherTerm: false);
+    public void OnForwarded(NodeId origin, List<QueuedCommand> commands) =>
+        _admission.AdmitForwarded(origin, commands, isTermMismatch: false);
 
     /// <summary>Receives forwarded commands, some of which are ordered.</summary>
-    public void Forwarded(NodeId origin, ForwardHeader header, List<QueuedCommand> commands) =>
-        _admission.Forwarded(origin, header, commands);
+    public void OnForwarded(NodeId origin, ForwardHeader header, List<QueuedCommand> commands) =>
+        _admission.AdmitForwarded(origin, header, commands);
 
-    /// <inheritdoc cref="ProposalQueue.ForwardRefused"/>
-    public void ForwardRefused(List<ulong> sequences) => _proposals.ForwardRefused(sequences);
+    /// <inheritdoc cref="ProposalQueue.OnForwardRefused"/>
+    public void OnForwardRefused(List<ulong> sequences) => _proposals.OnForwardRefused(sequences);
 
     /// <inheritdoc cref="ReadQueue.Read"/>
     public void Read(ReadRequest request) => _reads.Read(request);
 
-    /// <inheritdoc cref="ReadQueue.Renew"/>
-    public void Renew() => _reads.Renew();
+    /// <inheritdoc cref="ReadQueue.RefreshReadProof"/>
+    public void RefreshReadProof() => _reads.RefreshReadProof();
 
     /// <summary>The transfers of leadership that operators and the planner have requested.</summary>
-    public HandOverQueue HandOvers { get; }
+    public LeaderTransferQueue LeadershipTransfers { get; }
 
     /// <summary>Proposes an entry with the current feature level. An older build stops at that entry.</summary>
     public void ProposeLevel()
@@ -354,34 +356,34 @@ internal sealed partial class Replica
         return _clock.PassTime(until, date) && isClean;
     }
 
-    /// <inheritdoc cref="SnapshotTransfers.Offered"/>
-    public void SnapshotOffered(NodeId from, SnapshotOffer offer) => _snapshots.Offered(from, offer);
+    /// <inheritdoc cref="SnapshotTransfers.OnOffer"/>
+    public void OnSnapshotOffer(NodeId from, SnapshotOffer offer) => _snapshots.OnOffer(from, offer);
 
-    /// <inheritdoc cref="SnapshotTransfers.ChunkReceived"/>
-    public void SnapshotChunkReceived(in SnapshotChunk chunk) => _snapshots.ChunkReceived(chunk);
+    /// <inheritdoc cref="SnapshotTransfers.OnChunk"/>
+    public void OnSnapshotChunk(in SnapshotChunk chunk) => _snapshots.OnChunk(chunk);
 
-    /// <inheritdoc cref="SnapshotTransfers.Progressed"/>
-    public void SnapshotProgressed(in SnapshotProgress progress) => _snapshots.Progressed(progress);
+    /// <inheritdoc cref="SnapshotTransfers.OnProgress"/>
+    public void OnSnapshotProgress(in SnapshotProgress progress) => _snapshots.OnProgress(progress);
 
-    /// <inheritdoc cref="ReplicaCheck.Judge()"/>
-    public CorruptFileException? FindDivergence() => _check.Judge();
+    /// <inheritdoc cref="ReplicaCheck.FindDivergence()"/>
+    public CorruptFileException? FindDivergence() => _consistencyCheck.FindDivergence();
 
     public void Step(RaftMessage message, NodeId from)
     {
         if (message.To != Id) { return; }
         if (Sleep.TryFollowLeader(message)) { return; }
         Sleep.Wake(notifiesLeader: !message.IsFromLeader);
-        Members.NoteSender(message.From, from);
-        Peers.NoteHeard(message.From);
+        Members.RecordSender(message.From, from);
+        Peers.RecordContact(message.From);
         if (IsTombstoned)
         {
-            if (message is RequestVote request) { Send(_raft.RefuseAsRemoved(request)); }
-            else if (message is Recall question) { Send(_raft.AnswerRecall(question)); }
+            if (message is RequestVote request) { Send(_raft.RejectVoteAfterRemoval(request)); }
+            else if (message is Recall recall) { Send(_raft.BuildRecallReply(recall)); }
             return;
         }
 
         if (message is not AppendEntries || !Gate.IsFull) { _raft.Step(message); }
-        if (Quiet.IsOn && message is Heartbeat or HeartbeatReply) { Quiet.VisitIfNeeded(); }
+        if (Quiet.IsQuiet && message is Heartbeat or HeartbeatReply) { Quiet.MarkDirtyIfNeeded(); }
         else { MarkDirty(); }
     }
 
@@ -391,36 +393,36 @@ internal sealed partial class Replica
         {
             _jobs.Retry();
             MarkDirty();
-            Sleep.BeginIfIdle();
+            Sleep.SleepIfIdle();
             return;
         }
 
         _raft.Tick();
         bool beginsInterval = Now % Config.Raft.HeartbeatTicks == 0;
         _isHeartbeatDue |= beginsInterval;
-        if (Quiet.IsOn && !beginsInterval) { _clock.Tick(isStopped: false, _raft.Commit); }
-        else { TickParts(); }
-        if (Now % AdaptTicks == 0) { _engine.Adapt(minBytes: Config.Buggify is null ? 0 : 16 * 1024); }
+        if (Quiet.IsQuiet && !beginsInterval) { _clock.Tick(isStopped: false, _raft.Commit); }
+        else { TickComponents(); }
+        if (Now % AdaptTicks == 0) { _engine.TuneRecordCache(minBytes: Config.Buggify is null ? 0 : 16 * 1024); }
         if (!IsDirty && _reach?.Tick() == true) { MarkDirty(); }
-        Quiet.VisitIfNeeded();
-        Sleep.BeginIfIdle();
+        Quiet.MarkDirtyIfNeeded();
+        Sleep.SleepIfIdle();
     }
 
-    private void TickParts()
+    private void TickComponents()
     {
-        bool hadWork = !Quiet.IsOn && (IsDirty || HasWork); // Work that ends in this tick needs a last visit.
+        bool hadWork = !Quiet.IsQuiet && (IsDirty || HasWork); // Work that ends in this tick needs a last visit.
         _steps.Tick();
         Gate.Tick();
         _proposals.Tick();
         _reads.Tick();
         if (_snapshots.TryEndCatchUp()) { CompactLog(); } // The next flush may be far away.
         _snapshots.Tick();
-        _clock.Tick(isStopped: _admission.HasNoRoom || IsHalted, _raft.Commit);
+        _clock.Tick(isStopped: _admission.IsSaturated || IsHalted, _raft.Commit);
         _throttle.Tick();
         TickRepair();
-        HandOvers.Tick();
+        LeadershipTransfers.Tick();
         _replies.Tick();
-        _check.Tick();
+        _consistencyCheck.Tick();
         _cleanup.Tick();
         if (_upkeep.Tick()) { _jobs.Start(); }
         _jobs.Retry();
@@ -428,10 +430,10 @@ internal sealed partial class Replica
         else { Quiet.BeginUnlessDue(); }
     }
 
-    public void Disconnected(NodeId peer)
+    public void OnDisconnected(NodeId peer)
     {
         if (IsTombstoned) { return; }
-        if (PlaceOf(_raft.Leader) == peer) { _raft.LeaderUnreachable(); }
+        if (NodeOf(_raft.Leader) == peer) { _raft.ReportLeaderUnreachable(); }
         foreach ((ReplicaId replica, NodeId node) in Members.Places)
         {
             if (node == peer && replica != Id) { _raft.ReportUnreachable(replica); }
@@ -444,20 +446,20 @@ internal sealed partial class Replica
     public void CollectReady()
     {
         if (IsTombstoned) { return; }
-        WalBatch batch = Log.Open.Records;
-        FeedCommands();
+        WalBatch batch = WalLane.OpenBatch.Records;
+        SubmitCommands();
         _reads.BeginRound();
         while (_raft.HasReady)
         {
             Ready ready = _raft.TakeReady();
-            if (ready.Snapshot is { } snapshot) { UseSnapshot(snapshot, batch); }
+            if (ready.Snapshot is { } snapshot) { InstallReceivedSnapshot(snapshot, batch); }
             if (ready.HardState is { } state) { batch.AddHardState(Shard, Gate.ToSave(state)); }
             int levelBefore = _logLevel;
             foreach (LogEntry entry in ready.Entries)
             {
                 batch.AddEntry(Shard, entry);
-                NoteAppended(entry);
-                if (_engine.ReadsDisk && entry.Kind == EntryKind.Command) { _toPrefetch.Add(entry); }
+                TrackStampAndLevel(entry);
+                if (_engine.IsDiskBound && entry.Kind == EntryKind.Command) { _toPrefetch.Add(entry); }
             }
 
             if (_logLevel > levelBefore) { RaiseLevel(); }
@@ -469,36 +471,40 @@ internal sealed partial class Replica
             }
 
             _isHeartbeatDue &= !hasSentHeartbeat;
-            if (ready.PersistToken != 0) { Log.Open.Then(this, ready.PersistToken, ready.MessagesAfterPersist); }
+            if (ready.PersistToken != 0)
+            {
+                WalLane.OpenBatch.OnDurable(this, ready.PersistToken, ready.MessagesAfterPersist);
+            }
+
             foreach (LogEntry entry in ready.Committed) { Gate.Enqueue(entry); }
-            _reads.TakeReadStates(ready);
+            _reads.HandleReadStates(ready);
             _raft.ReleaseReady();
         }
 
         ReportChanges();
         _snapshots.Start();
-        if (_isRemoved && _committed.Count == 0 && !_replies.HasHeld) { Retire(); }
+        if (_isRemoved && _committed.Count == 0 && !_replies.HasHeldReplies) { Retire(); }
     }
 
     // Passes commands to the leader, which may be this replica. Without a leader they wait.
-    private void FeedCommands()
+    private void SubmitCommands()
     {
         _admission.ReleaseHeld();
         _reach?.Check();
         if (_raft.Role == Role.Leader && !IsHalted)
         {
-            _queue.AddUnsent();
-            if (_clock.BeginTerm()) { _queue.BeginTerm(); }
+            _leaderQueue.AddUnsent();
+            if (_clock.BeginTerm()) { _leaderQueue.BeginTerm(); }
             MemberChanges.ProposeQueued();
-            _queue.Propose();
+            _leaderQueue.Propose();
         }
         else
         {
-            _queue.GiveBack();
+            _leaderQueue.ReturnToSenders();
         }
 
         if (_raft.Role != Role.Leader) { _proposals.ForwardUnsent(); }
-        _queue.SendRefusals();
+        _leaderQueue.SendRefusals();
     }
 
     /// <summary>The writes with this token are durable, so the messages that depend on them are sent.</summary>
@@ -511,7 +517,7 @@ internal sealed partial class Replica
     }
 
     /// <summary>True if committed entries wait to be applied.</summary>
-    public bool HasCommitted => _committed.Count > 0 && !IsHalted && !Gate.IsClosed;
+    public bool HasCommitted => _committed.Count > 0 && !IsHalted && !Gate.IsBlocked;
 
     public void MarkDirty()
     {
@@ -527,7 +533,7 @@ internal sealed partial class Replica
     }
 
     /// <summary>Makes this replica campaign before the other voters of a new group.</summary>
-    public void GoFirst() => _raft.CampaignSoon();
+    public void CampaignSoon() => _raft.CampaignSoon();
 
     /// <inheritdoc cref="RaftCore.Campaign"/>
     public void Campaign()
@@ -537,18 +543,19 @@ internal sealed partial class Replica
     }
 
     /// <summary>Transfers leadership to the most up-to-date voter, preferring reachable ones.</summary>
-    /// <param name="among">Selects the eligible voters; null for all.</param>
-    public void TransferToBest(Func<ReplicaId, bool>? among = null)
+    /// <param name="isEligible">Selects the eligible voters; null for all.</param>
+    public void TransferToBestVoter(Func<ReplicaId, bool>? isEligible = null)
     {
-        if (!HoldsLeadership) { return; }
+        if (!CanTransferLeadership) { return; }
         RaftStatus status = _raft.Status;
         if (!status.Transferee.IsNone) { return; }
         FollowerProgress? best = null;
         foreach (FollowerProgress follower in status.Followers)
         {
-            if (follower.Id == Id || !status.Membership.Voters.Contains(follower.Id) || among?.Invoke(follower.Id) == false) { continue; }
-            bool isBetter = best is not { } known
-                || (Peers.Hears(follower.Id), follower.Match).CompareTo((Peers.Hears(known.Id), known.Match)) > 0;
+            if (follower.Id == Id || !status.Membership.Voters.Contains(follower.Id) || isEligible?.Invoke(follower.Id) == false) { continue; }
+            bool isBetter = best is not { } current
+                || (Peers.IsReachable(follower.Id), follower.Match).CompareTo(
+                    (Peers.IsReachable(current.Id), current.Match)) > 0;
             if (isBetter) { best = follower; }
         }
 
@@ -559,12 +566,12 @@ internal sealed partial class Replica
     public ShardStatus Status() => _reports.Status(Members.Places.Count, Members.Standbys);
 
     /// <inheritdoc cref="ReplicaReports.Detail"/>
-    public ShardDetail Detail(int entries, PeerHearing hearing) => _reports.Detail(entries, hearing);
+    public ShardDetail Detail(int entries, PeerLiveness hearing) => _reports.Detail(entries, hearing);
 
     /// <summary>Hashes the state, without the unpublished part of an entry.</summary>
     public (LogIndex Applied, ulong Hash) Hash()
     {
-        using IReadView? view = IsUnfinished ? _engine.OpenReadView() : null;
+        using IReadView? view = IsEntryPartlyApplied ? _engine.OpenReadView() : null;
         return (_engine.Applied.Index, StateHash.Of(_machine, (IStoreReader?)view ?? _engine));
     }
 
@@ -573,12 +580,12 @@ internal sealed partial class Replica
 
     /// <summary>Records the result of one scrub job.</summary>
     /// <returns>True if the scrubbed files are still in use.</returns>
-    public bool Scrubbed(StorageEngine engine, long bytes, bool isGood)
+    public bool RecordScrub(StorageEngine engine, long bytes, bool isIntact)
     {
         ScrubbedBytes += bytes;
-        _loop.NoteStatus(this);
+        _loop.MarkStatusChanged(this);
         if (!Uses(engine) || IsTombstoned) { return false; }
-        if (!isGood) { ScrubDamage++; }
+        if (!isIntact) { ScrubDamage++; }
         return true;
     }
 
@@ -598,7 +605,7 @@ internal sealed partial class Replica
 
     public void Close()
     {
-        EndWork();
+        EndPendingWork();
         _engine.Dispose();
     }
 
@@ -607,51 +614,51 @@ internal sealed partial class Replica
     private void Retire()
     {
         IsTombstoned = true;
-        EndWork();
+        EndPendingWork();
         _loop.Report(Shard, "replica-removed", $"replica={Id}");
-        _loop.HasLeft(this);
+        _loop.OnReplicaRemoved(this);
         WriteTombstone();
     }
 
     // Completes all pending requests. If the shard still exists, other members take over its commands.
-    private void EndWork()
+    private void EndPendingWork()
     {
         AbandonCommand();
         _replies.Close();
         _admission.AdmitAllHeld();
-        bool continues = IsTombstoned && !_loop.View.IsStopping && _loop.ContinuesElsewhere(Shard);
-        _proposals.Close(continues);
-        HandOvers.Close();
-        _reads.Close(continues ? RequestOutcome.NoShard : RequestOutcome.Stopping);
+        bool canHandOff = IsTombstoned && !_loop.View.IsStopping && _loop.CanHandOffCommands(Shard);
+        _proposals.Close(canHandOff);
+        LeadershipTransfers.Close();
+        _reads.Close(canHandOff ? RequestOutcome.NoShard : RequestOutcome.Stopping);
         _snapshots.Close();
-        _check.EndHash();
-        _machine.Rest();
+        _consistencyCheck.EndHash();
+        _machine.TrimMemory();
     }
 
     private void WriteTombstone()
     {
-        if (_engine.Flushed.Index == _engine.Applied.Index) { Log.Open.Records.AddTombstone(Shard, Id); }
+        if (_engine.Flushed.Index == _engine.Applied.Index) { WalLane.OpenBatch.Records.AddTombstone(Shard, Id); }
         else { RequestFlush(); }
     }
 
     // During a restore, a compaction filter would drop the records whose owners have not been restored yet.
     private ICompactionFilter? CreateFilter(IStoreReader store) =>
-        RestoreState.Read(store) is { IsFilling: true } ? null : _machine.CreateCompactionFilter(store);
+        RestoreState.Read(store) is { IsInProgress: true } ? null : _machine.CreateCompactionFilter(store);
 
     private RaftState StateFrom(RecoveredShard? recovered, Membership membership)
     {
         if (IsBlank) { return RaftRecovery.Blank(recovered); }
         RaftState state = RaftRecovery.Resume(recovered, _engine.Flushed, membership, out _resetLogAt);
-        foreach (LogEntry entry in state.Entries) { NoteAppended(entry); }
+        foreach (LogEntry entry in state.Entries) { TrackStampAndLevel(entry); }
         return state;
     }
 
     // A new leader appends before it has applied its log, so it must know the timestamps and levels of all entries.
-    private void NoteAppended(in LogEntry entry)
+    private void TrackStampAndLevel(in LogEntry entry)
     {
         if (entry.Kind != EntryKind.Command) { return; }
         var header = new EntryPayload.Reader(entry.Payload.Span);
-        _clock.NoteStamp(header.Stamp);
+        _clock.ObserveStamp(header.Stamp);
         _logLevel = Math.Max(_logLevel, FeatureLevel.FloorOf(header.Level));
     }
 
@@ -659,8 +666,8 @@ internal sealed partial class Replica
     public void AfterOpen()
     {
         RaiseLevel();
-        PublishMap();
-        if (_resetLogAt is { } position) { Log.Open.Records.AddReset(Shard, position); }
+        PublishMetadata();
+        if (_resetLogAt is { } position) { WalLane.OpenBatch.Records.AddReset(Shard, position); }
         _resetLogAt = null;
     }
 
@@ -670,7 +677,7 @@ internal sealed partial class Replica
     private void Send(RaftMessage message)
     {
         Invariant.Holds(message is not InstallSnapshot, $"a snapshot to {message.To} goes as files");
-        if (PlaceOf(message.To) is not { Value: not 0 } node) { return; }
+        if (NodeOf(message.To) is not { Value: not 0 } node) { return; }
 
         PeerFrame.AddRaft(_loop.FrameTo(node, IsSystem || IsUrgent(message)), message);
     }
@@ -682,16 +689,16 @@ internal sealed partial class Replica
         : message is HeartbeatReply or RequestVote or RequestVoteReply;
 
     /// <inheritdoc cref="ReplicaMembers.PlaceOf"/>
-    public NodeId PlaceOf(ReplicaId replica) => Members.PlaceOf(replica);
+    public NodeId NodeOf(ReplicaId replica) => Members.PlaceOf(replica);
 
     private void ReportChanges()
     {
         _reports.ReportProgress();
         ReportRecall();
         if (!_reports.ReportRole(out bool hasNewLeader)) { return; }
-        if (_raft.Role == Role.Leader) { Members.ReportChange(); }
+        if (_raft.Role == Role.Leader) { Members.NotifyChanged(); }
         if (!hasNewLeader) { return; }
-        _proposals.SendAllAgain();
+        _proposals.ResendAll();
         _reads.Retry();
         MarkDirty();
     }
@@ -705,10 +712,10 @@ internal sealed partial class Replica
     /// <summary>Releases the buffers and caches that its components keep for the next request.</summary>
     public void ReleaseBuffers()
     {
-        _applied.Rest(KeptBytes);
-        _replies.Rest(KeptBytes);
-        _applier.Rest(KeptBytes);
-        _machine.Rest();
+        _applied.TrimBuffer(RetainedBufferBytes);
+        _replies.TrimBuffer(RetainedBufferBytes);
+        _applier.TrimBuffer(RetainedBufferBytes);
+        _machine.TrimMemory();
     }
 
     /// <summary>Starts the engine's background work, which continues while the replica sleeps.</summary>
@@ -719,31 +726,31 @@ internal sealed partial class Replica
         {
             // Readers release files without notifying the replica.
             _jobs.Start();
-            _loop.NoteStatus(this);
+            _loop.MarkStatusChanged(this);
         }
     }
 
     /// <summary>Restarts the count of obsolete records that triggers the next <see cref="Reclaim"/>.</summary>
-    public void ResetForgotten() => _forgottenBefore = _machine.Forgotten;
+    public void ResetObsoleteCount() => _obsoleteAtLastReclaim = _machine.GarbageCount;
 
     /// <summary>Starts compactions that reclaim the space of all obsolete records.</summary>
     public void Reclaim(ValueErasure erasure = ValueErasure.None)
     {
-        ResetForgotten();
-        _engine.RequestReclaim(erasure);
+        ResetObsoleteCount();
+        _engine.RequestFullCompaction(erasure);
         _jobs.StartAtNextTick();
         MarkDirty();
     }
 
     // Rewriting all files once an eighth of the records is obsolete costs at most eight writes per dropped record.
-    private void ReclaimIfWorthIt()
+    private void ReclaimIfDue()
     {
-        long forgotten = _machine.Forgotten - _forgottenBefore;
-        if (forgotten > 0 && forgotten * ReclaimDivisor >= _engine.Records) { Reclaim(); }
+        long obsolete = _machine.GarbageCount - _obsoleteAtLastReclaim;
+        if (obsolete > 0 && obsolete * ReclaimDivisor >= _engine.Records) { Reclaim(); }
     }
 
     /// <summary>Releases the log entries that a finished flush has made redundant.</summary>
-    public void Flushed()
+    public void OnFlushed()
     {
         if (IsTombstoned)
         {
@@ -751,10 +758,10 @@ internal sealed partial class Replica
             return;
         }
 
-        Log.Open.Records.AddRelease(Shard, _engine.Flushed);
+        WalLane.OpenBatch.Records.AddRelease(Shard, _engine.Flushed);
         CompactLog();
-        FlushForLog();
-        Splits.OfferChildState();
+        FlushIfLogTooLarge();
+        Splits.CreateChildWhenFlushed();
         if (!IsAsleep) { MarkDirty(); }
     }
 
@@ -763,6 +770,6 @@ internal sealed partial class Replica
     {
         long retained = Members.Places.Count > 1 ? _loop.WriteMemory.RetainBytes : 0;
         if (Buggify("forget-log")) { retained = int.MinValue; }
-        _log.Trim(LogIndex.Min(_engine.Flushed.Index, _snapshots.LastDroppable), retained);
+        _log.Trim(LogIndex.Min(_engine.Flushed.Index, _snapshots.MaxCompactableIndex), retained);
     }
 }

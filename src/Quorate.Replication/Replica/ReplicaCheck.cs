@@ -12,36 +12,36 @@ namespace Quorate.Replication;
 internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachine machine)
 {
     private StateCheck? _check; // The last check that a host command began.
-    private Hashing? _hashing;
-    private (LogIndex At, StateReport Report)? _report;
-    private StateCheck? _judged;
-    private StateCheck? _reported; // The state of the check as this node last logged it.
+    private HashTask? _hashTask;
+    private (LogIndex At, StateReport Report)? _pendingReport;
+    private StateCheck? _lastEvaluated;
+    private StateCheck? _lastLogged; // The state of the check as this node last logged it.
     private bool _wantsFirstCheck;
-    private bool _isCheckAsked;
+    private bool _isCheckProposed;
     private bool _isReportSent;
-    private long _checkTick;
-    private long _forgottenAtCheck;
+    private long _lastCheckTick;
+    private long _obsoleteAtLastCheck;
 
     /// <summary>The results of the checks so far.</summary>
     public CheckCounts Counts { get; private set; }
 
     /// <summary>True if no check is in progress.</summary>
-    public bool IsIdle => _hashing is null && _report is null && !_isCheckAsked && !_wantsFirstCheck;
+    public bool IsIdle => _hashTask is null && _pendingReport is null && !_isCheckProposed && !_wantsFirstCheck;
 
     /// <summary>
     /// True if this replica is the leader and should propose a check. Every replica counts from the last check that it
     /// has applied, so a change of leader does not affect the schedule.
     /// </summary>
-    public bool IsDue => replica.Role == Role.Leader && _hashing is null && _report is null && IsIntervalOver;
+    public bool IsDue => replica.Role == Role.Leader && _hashTask is null && _pendingReport is null && IsIntervalOver;
 
     // A second interval applies once the state machine has made records obsolete.
     private bool IsIntervalOver => HasPassed(loop.Config.CheckTicks) ||
-        (HasPassed(loop.Config.ForgottenCheckTicks) && machine.Forgotten > _forgottenAtCheck);
+        (HasPassed(loop.Config.CheckTicksAfterDiscard) && machine.GarbageCount > _obsoleteAtLastCheck);
 
     // Releases without host commands run their checks in the state machine. The newer check counts.
-    private StateCheck? LastCheck => machine.OldChecks?.Last is { } old && !(_check?.At >= old.At) ? old : _check;
+    private StateCheck? LastCheck => machine.LegacyChecks?.Last is { } old && !(_check?.At >= old.At) ? old : _check;
 
-    private bool HostChecks => loop.Level >= FeatureLevel.HostChecks && !replica.Buggify("first-level");
+    private bool UsesHostCommands => loop.Level >= FeatureLevel.HostChecks && !replica.Buggify("first-level");
 
     /// <summary>Reads the last check from the store.</summary>
     public void Load() => _check =
@@ -56,66 +56,68 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         scratch.Clear();
         check.Write(scratch);
         replica.Engine.Put(HostRecords.CheckKey, scratch.Written);
-        if (check.EndsInDoubt) { machine.MarkDiverged(replica.Engine); }
+        if (check.BecameUndecided) { machine.MarkDiverged(replica.Engine); }
     }
 
     /// <summary>Takes over the counters of the damaged replica that this one replaces.</summary>
     public void ContinueAfter(ReplicaCheck damaged)
     {
-        _reported = damaged._reported;
+        _lastLogged = damaged._lastLogged;
         Counts = damaged.Counts with { Repairs = damaged.Counts.Repairs + 1 };
     }
 
     /// <summary>Evaluates the result of the last check.</summary>
     /// <returns>The corruption of this replica if it differs from a majority; otherwise null.</returns>
-    public CorruptFileException? Judge()
+    public CorruptFileException? FindDivergence()
     {
         StateCheck? check = LastCheck;
-        if (ReferenceEquals(check, _judged)) { return null; }
+        if (ReferenceEquals(check, _lastEvaluated)) { return null; }
         if (replica.IsTombstoned || replica.IsBlank || replica.IsHalted) { return null; }
-        _judged = check;
-        return check is null ? null : Judge(check);
+        _lastEvaluated = check;
+        return check is null ? null : FindDivergence(check);
     }
 
-    private CorruptFileException? Judge(StateCheck check)
+    private CorruptFileException? FindDivergence(StateCheck check)
     {
-        ReportProgress(_reported?.At == check.At ? _reported : check with { Reports = [] }, check);
-        _reported = check;
-        foreach (StateReport report in check.Wrong)
+        LogProgress(_lastLogged?.At == check.At ? _lastLogged : check with { Reports = [] }, check);
+        _lastLogged = check;
+        foreach (StateReport report in check.DivergentReports)
         {
             // The report must be about the current files, which a snapshot may have replaced since. One of the agreeing
             // replicas must also still be a member, so that it can rebuild this one.
-            bool isOurs = report.Replica == replica.Id && report.Generation == replica.Generation;
-            if (isOurs &&
-                check.Reports.Any(other => other.Hash == check.Agreed && replica.Membership.Contains(other.Replica)))
+            bool isLocal = report.Replica == replica.Id && report.Generation == replica.Generation;
+            if (isLocal &&
+                check.Reports.Any(
+                    other => other.Hash == check.MajorityHash && replica.Membership.Contains(other.Replica)))
             {
                 return new(
                     replica.Directory, 0,
                     $"its state as of entry {check.At} has the hash {report.Hash:x16}, " +
-                    $"but the majority of replicas has {check.Agreed:x16}");
+                    $"but the majority of replicas has {check.MajorityHash:x16}");
             }
         }
 
         return null;
     }
 
-    private void ReportProgress(StateCheck before, StateCheck now)
+    private void LogProgress(StateCheck before, StateCheck now)
     {
-        if (before.Agreed is null && now.Agreed is { } agreed)
+        if (before.MajorityHash is null && now.MajorityHash is { } agreed)
         {
             Probes.CheckAgreed.Hit();
             loop.Report(
-                replica.Shard, "state-agreed", $"entry={now.At} hash={agreed:x16} replicas={Names(now, agreed)}");
+                replica.Shard, "state-agreed",
+                $"entry={now.At} hash={agreed:x16} replicas={ReplicasWithHash(now, agreed)}");
         }
 
-        foreach (StateReport wrong in now.Wrong.Except(before.Wrong))
+        foreach (StateReport wrong in now.DivergentReports.Except(before.DivergentReports))
         {
             Probes.CheckDiffers.Hit();
             Counts = Counts with { Mismatches = Counts.Mismatches + 1 };
             loop.ReportAlarming(
                 replica.Shard, "state-differs",
-                $"entry={now.At} replica={wrong.Replica} node={replica.PlaceOf(wrong.Replica)} " +
-                $"hash={wrong.Hash:x16} agreed={now.Agreed:x16} by={Names(now, now.Agreed!.Value)} " +
+                $"entry={now.At} replica={wrong.Replica} node={replica.NodeOf(wrong.Replica)} " +
+                $"hash={wrong.Hash:x16} agreed={now.MajorityHash:x16} by={ReplicasWithHash(now, now.MajorityHash!.Value)} " +
                 "next=\"the replica is set aside and rebuilt from the other replicas\"");
         }
 
@@ -131,17 +133,17 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         }
     }
 
-    private static string Names(StateCheck check, ulong hash) =>
+    private static string ReplicasWithHash(StateCheck check, ulong hash) =>
         string.Join(',', check.Reports.Where(report => report.Hash == hash).Select(report => report.Replica));
 
     /// <summary>Loads the last check when the replica opens.</summary>
     public void Open(bool isRepaired)
     {
         Load();
-        _reported = LastCheck;
+        _lastLogged = LastCheck;
         if (isRepaired) { Counts = new(Rounds: 0, Mismatches: 0, Undecided: 0, Repairs: 1); }
-        _checkTick = loop.Age;
-        _forgottenAtCheck = machine.Forgotten;
+        _lastCheckTick = loop.TicksWithSkips;
+        _obsoleteAtLastCheck = machine.GarbageCount;
         _wantsFirstCheck = loop.Config.ChecksAtStart && !replica.IsBlank;
     }
 
@@ -151,102 +153,102 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     /// <summary>Begins to hash the state, right after the entry that begins the check was published.</summary>
     public void BeginHash()
     {
-        if (_hashing is not null) { Probes.CheckSuperseded.Hit(); }
+        if (_hashTask is not null) { Probes.CheckSuperseded.Hit(); }
         EndHash();
         Counts = Counts with { Rounds = Counts.Rounds + 1 };
-        _checkTick = loop.Age;
-        _forgottenAtCheck = machine.Forgotten;
+        _lastCheckTick = loop.TicksWithSkips;
+        _obsoleteAtLastCheck = machine.GarbageCount;
         _wantsFirstCheck = false;
         (StateCheck check, IStateHasher hasher) = (LastCheck!, machine.NewHasher());
         Invariant.Holds(check.At == replica.Applied, $"the check of {check.At} would hash {replica.Applied}");
         if (check.Format != hasher.Format) { return; } // Another release began the check with another hash algorithm.
-        _hashing = new(check.At, hasher, replica.Engine.OpenReadView());
+        _hashTask = new(check.At, hasher, replica.Engine.OpenReadView());
     }
 
     /// <summary>Hashes the next slice, sends the report, and proposes a check that is due.</summary>
     public void Tick()
     {
         if (replica.IsBlank || replica.IsHalted) { return; }
-        if (_hashing is { IsRunning: false }) { HashNextSlice(_hashing); }
+        if (_hashTask is { IsRunning: false }) { HashNextSlice(_hashTask); }
         if (loop.Now % loop.Config.Raft.HeartbeatTicks != 0 || replica.Leader.IsNone) { return; }
         SendReport();
-        if (_wantsFirstCheck || IsDue) { AskForCheck(); }
+        if (_wantsFirstCheck || IsDue) { ProposeCheck(); }
     }
 
-    private void HashNextSlice(Hashing hashing)
+    private void HashNextSlice(HashTask task)
     {
-        hashing.IsRunning = true;
+        task.IsRunning = true;
         replica.Run(new FileJob(
             $"{replica.Shard} check",
-            () => hashing.Step(loop.Config.CheckSliceBytes),
-            failure => Hashed(hashing, failure)));
+            () => task.Step(loop.Config.CheckSliceBytes),
+            failure => OnSliceHashed(task, failure)));
     }
 
-    private bool HasPassed(long ticks) => ticks > 0 && loop.Age - _checkTick >= ticks;
+    private bool HasPassed(long ticks) => ticks > 0 && loop.TicksWithSkips - _lastCheckTick >= ticks;
 
-    private void AskForCheck()
+    private void ProposeCheck()
     {
-        if (_isCheckAsked || loop.View.IsStopping) { return; }
-        ReadOnlyMemory<byte> command = HostChecks
+        if (_isCheckProposed || loop.View.IsStopping) { return; }
+        ReadOnlyMemory<byte> command = UsesHostCommands
             ? HostCommand.BeginCheck(machine.NewHasher().Format)
-            : machine.OldChecks?.Begin() ?? default;
+            : machine.LegacyChecks?.Begin() ?? default;
         if (command.IsEmpty) { return; }
-        _isCheckAsked = true;
-        replica.Propose(new HostRequest(_ => _isCheckAsked = false) { Shard = replica.Shard, Command = command });
+        _isCheckProposed = true;
+        replica.Propose(new HostRequest(_ => _isCheckProposed = false) { Shard = replica.Shard, Command = command });
     }
 
-    private void Hashed(Hashing hashing, Exception? failure)
+    private void OnSliceHashed(HashTask task, Exception? failure)
     {
-        hashing.IsRunning = false;
-        if (hashing != _hashing)
+        task.IsRunning = false;
+        if (task != _hashTask)
         {
-            hashing.Close();
+            task.Close();
             return;
         }
 
         if (failure is CorruptFileException or DiskException)
         {
             EndHash();
-            loop.ReportAlarming(replica.Shard, "state-unreadable", $"entry={hashing.At} reason=\"{failure.Message}\"");
-            if (failure is CorruptFileException damage) { loop.Damaged(replica.Shard, damage); }
+            loop.ReportAlarming(replica.Shard, "state-unreadable", $"entry={task.At} reason=\"{failure.Message}\"");
+            if (failure is CorruptFileException damage) { loop.OnReadCorruption(replica.Shard, damage); }
             return;
         }
 
         if (failure is not null) { throw failure; }
-        if (!hashing.IsDone) { return; }
-        _report = (hashing.At, new(replica.Id, replica.Generation, hashing.Value));
-        EndHash(withReport: false);
+        if (!task.IsDone) { return; }
+        _pendingReport = (task.At, new(replica.Id, replica.Generation, task.Value));
+        EndHash(discardsReport: false);
 
         // A check that began at once would replace this one before a slightly slower replica has reported.
-        if (IsIntervalOver) { _checkTick = loop.Age; }
+        if (IsIntervalOver) { _lastCheckTick = loop.TicksWithSkips; }
     }
 
     // Repeats the report until it has been applied, or another check has begun.
     private void SendReport()
     {
-        if (_report is not { } report || _isReportSent || loop.View.IsStopping) { return; }
-        if (LastCheck is not { } check || check.At != report.At || check.Has(replica.Id))
+        if (_pendingReport is not { } report || _isReportSent || loop.View.IsStopping) { return; }
+        if (LastCheck is not { } check || check.At != report.At || check.HasReported(replica.Id))
         {
-            _report = null;
+            _pendingReport = null;
             return;
         }
 
         _isReportSent = true;
         ReadOnlyMemory<byte> command = check == _check
             ? HostCommand.Report(report.At, report.Report)
-            : machine.OldChecks!.Report(report.At, report.Report);
+            : machine.LegacyChecks!.Report(report.At, report.Report);
         replica.Propose(new HostRequest(_ => _isReportSent = false) { Shard = replica.Shard, Command = command });
     }
 
     /// <summary>Stops hashing. A running job finishes first, and the view is released then.</summary>
-    public void EndHash(bool withReport = true)
+    public void EndHash(bool discardsReport = true)
     {
-        if (_hashing is { IsRunning: false } hashing) { hashing.Close(); }
-        _hashing = null;
-        if (withReport) { _report = null; }
+        if (_hashTask is { IsRunning: false } task) { task.Close(); }
+        _hashTask = null;
+        if (discardsReport) { _pendingReport = null; }
     }
 
-    private sealed class Hashing(LogIndex at, IStateHasher hasher, IReadView view)
+    private sealed class HashTask(LogIndex at, IStateHasher hasher, IReadView view)
     {
         public LogIndex At => at;
 

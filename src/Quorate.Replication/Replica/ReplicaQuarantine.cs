@@ -14,10 +14,10 @@ internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
     private long _retryTick;
 
     /// <summary>The repair marker in the replica's directory; null if no repair is in progress.</summary>
-    public RepairMark? Mark { get; private set; }
+    public RepairMark? Marker { get; private set; }
 
     /// <summary>
-    /// True until the damaged generations are moved to quarantine. Invariant: <see cref="Mark"/> stays meanwhile,
+    /// True until the damaged generations are moved to quarantine. Invariant: <see cref="Marker"/> stays meanwhile,
     /// because nothing else keeps them out of use.
     /// </summary>
     public bool IsPending { get; private set; }
@@ -31,28 +31,28 @@ internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
     /// <summary>Reads the marker, and quarantines the damaged generations unless that is left to a job.</summary>
     public void Open()
     {
-        Mark = RepairMark.Read(loop.Files, replica.Directory);
-        if (Mark is null) { return; }
+        Marker = RepairMark.Read(loop.Files, replica.Directory);
+        if (Marker is null) { return; }
         if (loop.Config.DefersQuarantine) { IsPending = true; }
-        else { ReplicaStore.Quarantine(loop.Files, replica.Directory, Mark.Through); }
+        else { ReplicaStore.Quarantine(loop.Files, replica.Directory, Marker.LastDamagedGeneration); }
     }
 
     /// <summary>Starts the job that is due, if there is one.</summary>
     public void Tick()
     {
-        if (Mark is null) { return; }
-        if (IsPending) { SetAside(Mark.Through); }
-        else if (replica.IsRebuilt) { Delete(); }
+        if (Marker is null) { return; }
+        if (IsPending) { StartQuarantineJob(Marker.LastDamagedGeneration); }
+        else if (replica.IsRebuilt) { StartDeleteJob(); }
     }
 
-    private void SetAside(int through)
+    private void StartQuarantineJob(int lastDamagedGeneration)
     {
         if (_isMoving) { return; }
         if (loop.Now < _retryTick) { return; }
         _isMoving = true;
         replica.Run(new FileJob(
             $"{replica.Shard} set damaged files aside",
-            () => ReplicaStore.Quarantine(loop.Files, replica.Directory, through),
+            () => ReplicaStore.Quarantine(loop.Files, replica.Directory, lastDamagedGeneration),
             failure =>
             {
                 // Another job may have deleted an old generation meanwhile, or the whole shard.
@@ -62,7 +62,7 @@ internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
             }));
     }
 
-    private void Delete()
+    private void StartDeleteJob()
     {
         if (_isDeleting) { return; }
         _isDeleting = true;
@@ -78,8 +78,8 @@ internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
                 ThrowIfFatal(failure);
                 _isDeleting = false;
                 if (failure is not null) { return; }
-                Mark = null;
-                Probes.Refilled.Hit();
+                Marker = null;
+                Probes.ReplicaRebuilt.Hit();
                 loop.Report(replica.Shard, "replica-healed", $"replica={replica.Id} index={replica.Applied}");
             }));
     }
@@ -87,6 +87,6 @@ internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
     private static void ThrowIfFatal(Exception? failure)
     {
         if (failure is null) { return; }
-        if (!FileJob.IsSurvivable(failure)) { throw failure; }
+        if (!FileJob.IsTransient(failure)) { throw failure; }
     }
 }

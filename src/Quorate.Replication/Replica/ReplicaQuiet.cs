@@ -12,38 +12,39 @@ internal sealed class ReplicaQuiet(
     StoreUpkeep upkeep)
 {
     /// <summary>True if no component of the replica needs a tick before the loop's next heartbeat interval.</summary>
-    public bool IsOn { get; private set; }
+    public bool IsQuiet { get; private set; }
 
-    private bool HasNews =>
-        clock.WantsEntry || reports.HasNews || replica.HasRecallToReport || !raft.SnapshotsWanted.IsEmpty;
+    private bool HasPendingOutput =>
+        clock.WantsEntry || reports.HasUnreportedChanges || replica.HasRecallToReport
+            || !raft.ReplicasNeedingSnapshot.IsEmpty;
 
     /// <summary>Ends the quiet state, so that all components get the next tick. It does not wake the replica.</summary>
-    public void End() => IsOn = false;
+    public void End() => IsQuiet = false;
 
     /// <summary>Makes the replica quiet after a tick without work, unless periodic work is due soon.</summary>
     public void BeginUnlessDue()
     {
         int interval = loop.Config.Raft.HeartbeatTicks;
-        IsOn = !cleanup.IsDueWithin(interval) && !upkeep.IsDueWithin(interval) && !replica.Gate.AwaitsChunks;
+        IsQuiet = !cleanup.IsDueWithin(interval) && !upkeep.IsDueWithin(interval) && !replica.Gate.AwaitsChunks;
 
         // Jobs and readers change the size and the status without marking the replica dirty.
         replica.MeasureSize();
-        loop.NoteStatus(replica);
+        loop.MarkStatusChanged(replica);
     }
 
     /// <summary>Marks the replica dirty if a tick or a heartbeat has produced work.</summary>
-    public void VisitIfNeeded()
+    public void MarkDirtyIfNeeded()
     {
-        if (HasNews) { replica.MarkDirty(); }
+        if (HasPendingOutput) { replica.MarkDirty(); }
         else if (raft.HasReady) { loop.MarkDirty(replica); } // Sending messages does not end the quiet state.
     }
 
     /// <summary>For the simulator: names what the last tick has wrongly left undone, or returns null.</summary>
-    public string? FindOverdue()
+    public string? FindMissedWork()
     {
         if (replica.IsTombstoned) { return null; }
         if (!replica.IsDirty && raft.HasReady) { return "the output of Raft"; }
-        if (!IsOn) { return null; }
+        if (!IsQuiet) { return null; }
         return clock.WantsEntry ? "a timer"
             : replica.HasWork ? "a request or a job"
             : cleanup.IsDue ? "a cleanup"

@@ -10,8 +10,8 @@ namespace Quorate.Replication;
 internal sealed class ReplicaReports(
     ShardLoop loop, Replica replica, RaftCore raft, IStateMachine machine, ReplicaCheck check)
 {
-    private (Term Term, ReplicaId Leader, Role Role) _reported;
-    private (LogIndex Last, LogIndex Durable, LogIndex Commit) _progress;
+    private (Term Term, ReplicaId Leader, Role Role) _reportedRole;
+    private (LogIndex Last, LogIndex Durable, LogIndex Commit) _reportedProgress;
     private long _leaderChanges;
     private StatusKey _statusKey;
 
@@ -19,13 +19,13 @@ internal sealed class ReplicaReports(
     public ShardStatus? LastStatus { get; private set; }
 
     /// <summary>True if the role or the log has changed since it was last reported.</summary>
-    public bool HasNews => _reported != (raft.Term, raft.Leader, raft.Role)
-        || _progress != (raft.LastIndex, raft.DurableIndex, raft.Commit);
+    public bool HasUnreportedChanges => _reportedRole != (raft.Term, raft.Leader, raft.Role)
+        || _reportedProgress != (raft.LastIndex, raft.DurableIndex, raft.Commit);
 
     /// <summary>True if the files in use are damaged, and no peer could repair them.</summary>
-    public bool HasLastingDamage { get; set; }
+    public bool IsUnrepairable { get; set; }
 
-    private bool IsDamaged => replica.Damage is not null || HasLastingDamage;
+    private bool IsDamaged => replica.Damage is not null || IsUnrepairable;
 
     // Protocol front ends refuse some requests at once if there is no leader. During a transfer, those requests must
     // wait instead.
@@ -33,52 +33,54 @@ internal sealed class ReplicaReports(
         loop.Config.Placement is { Limits.BalancesLeaders: true } ? raft.ExpectedLeader : raft.Leader;
 
     /// <summary>Reports damage in a member that has no peer that could repair it.</summary>
-    public void NoteLastingDamage()
+    public void MarkUnrepairable()
     {
-        HasLastingDamage = true;
-        loop.NoteStatus(replica);
+        IsUnrepairable = true;
+        loop.MarkStatusChanged(replica);
     }
 
     /// <summary>
     /// Returns the replica's status. The node polls often, so the object is cached until something changes.
     /// </summary>
-    public ShardStatus Status(int places, IEnumerable<ReplicaId> standbys)
+    public ShardStatus Status(int replicaCount, IEnumerable<ReplicaId> standbys)
     {
         StorageEngine engine = replica.Engine;
         var key = new StatusKey(
             raft.Role, raft.Term, raft.Vote, Leader, raft.Commit, raft.LogBytes, engine.Applied.Index,
-            raft.Membership, engine.DiskBytes + engine.UnflushedBytes, engine.HeldBytes, _leaderChanges, places,
-            replica.Pressure, engine.MergedBytes, check.Counts, replica.ScrubbedBytes, replica.ScrubDamage,
+            raft.Membership, engine.DiskBytes + engine.UnflushedBytes, engine.ObsoleteBytes, _leaderChanges,
+            replicaCount,
+            replica.Pressure, engine.CompactedBytes, check.Counts, replica.ScrubbedBytes, replica.ScrubDamage,
             IsDamaged);
-        if (LastStatus is { } known && key == _statusKey) { return known; }
+        if (LastStatus is { } cached && key == _statusKey) { return cached; }
         _statusKey = key;
         return LastStatus = MakeStatus(engine, standbys);
     }
 
     /// <summary>See <see cref="NodeCore.DetailOf"/>.</summary>
-    public ShardDetail Detail(int entries, PeerHearing hearing) => new(
-        raft.Role != Role.Leader ? [] : [.. raft.Status.Followers.Select(follower => DetailOf(follower, hearing))],
+    public ShardDetail Detail(int entries, PeerLiveness liveness) => new(
+        raft.Role != Role.Leader ? [] : [.. raft.Status.Followers.Select(follower => DetailOf(follower, liveness))],
         [.. raft.Tail(entries).Select(static entry => new EntryDetail(entry.Index, entry.Term, entry.Payload.Length))]);
 
     /// <summary>Reports the last, durable and commit indexes to the host, if they have changed.</summary>
     public void ReportProgress()
     {
-        if (_progress == (raft.LastIndex, raft.DurableIndex, raft.Commit)) { return; }
-        _progress = (raft.LastIndex, raft.DurableIndex, raft.Commit);
+        if (_reportedProgress == (raft.LastIndex, raft.DurableIndex, raft.Commit)) { return; }
+        _reportedProgress = (raft.LastIndex, raft.DurableIndex, raft.Commit);
         Invariant.Holds(replica.Applied <= raft.Commit, $"applied {replica.Applied}, committed {raft.Commit}");
-        loop.Host.Progressed(replica.Shard, _progress.Last, _progress.Durable, _progress.Commit);
+        loop.Host.Progressed(
+            replica.Shard, _reportedProgress.Last, _reportedProgress.Durable, _reportedProgress.Commit);
     }
 
     /// <summary>Logs a change of the term, the leader or the role. Returns false if there was none.</summary>
     public bool ReportRole(out bool hasNewLeader)
     {
-        bool leaderChanged = raft.Leader != _reported.Leader || raft.Term != _reported.Term;
-        bool roleChanged = raft.Role != _reported.Role;
+        bool leaderChanged = raft.Leader != _reportedRole.Leader || raft.Term != _reportedRole.Term;
+        bool roleChanged = raft.Role != _reportedRole.Role;
         hasNewLeader = leaderChanged && !raft.Leader.IsNone;
         if (!leaderChanged && !roleChanged) { return false; }
         if (hasNewLeader) { _leaderChanges++; }
-        Invariant.Holds(raft.Term >= _reported.Term, $"the term falls from {_reported.Term} to {raft.Term}");
-        _reported = (raft.Term, raft.Leader, raft.Role);
+        Invariant.Holds(raft.Term >= _reportedRole.Term, $"the term falls from {_reportedRole.Term} to {raft.Term}");
+        _reportedRole = (raft.Term, raft.Leader, raft.Role);
         (ShardId shard, string detail) = (replica.Shard, $"term={raft.Term} replica={replica.Id}");
         if (roleChanged && raft.Role == Role.Leader) { loop.Report(shard, "became-leader", detail); }
         else if (hasNewLeader) { loop.Report(shard, "follows-leader", $"{detail} leader={raft.Leader}"); }
@@ -87,26 +89,27 @@ internal sealed class ReplicaReports(
         return true;
     }
 
-    private FollowerDetail DetailOf(FollowerProgress follower, PeerHearing hearing)
+    private FollowerDetail DetailOf(FollowerProgress follower, PeerLiveness liveness)
     {
-        NodeId place = replica.PlaceOf(follower.Id);
-        long? silence = hearing.SilenceOf(place);
-        return new(place, follower.Match, follower.Next, follower.State, follower.InflightBytes, silence);
+        NodeId node = replica.NodeOf(follower.Id);
+        long? silence = liveness.SilenceOf(node);
+        return new(node, follower.Match, follower.Next, follower.State, follower.InflightBytes, silence);
     }
 
     private ShardStatus MakeStatus(StorageEngine engine, IEnumerable<ReplicaId> standbys)
     {
-        RaftStatus now = raft.Status;
+        RaftStatus raftStatus = raft.Status;
         return new(
-            replica.Shard, replica.Id, now.Role, now.Term, Leader, replica.PlaceOf(Leader), now.Commit,
-            engine.Applied.Index, now.LastIndex,
-            now.Membership.IsLearner(replica.Id) && !replica.Members.IsFull(replica.Id),
+            replica.Shard, replica.Id, raftStatus.Role, raftStatus.Term, Leader, replica.NodeOf(Leader),
+            raftStatus.Commit,
+            engine.Applied.Index, raftStatus.LastIndex,
+            raftStatus.Membership.IsLearner(replica.Id) && !replica.Members.IsFullMember(replica.Id),
             engine.DiskBytes + engine.UnflushedBytes + (replica.Volume?.FileBytes ?? 0),
-            [.. now.Membership.All.Select(member => new ReplicaPlace(member, replica.PlaceOf(member)))])
+            [.. raftStatus.Membership.All.Select(member => new ReplicaLocation(member, replica.NodeOf(member)))])
         {
-            Vote = now.Vote,
+            Vote = raftStatus.Vote,
             LeaderChanges = _leaderChanges,
-            HeldBytes = engine.HeldBytes,
+            HeldBytes = engine.ObsoleteBytes,
             DeadBytes = engine.DeadValueBytes,
             Checks = check.Counts,
             ScrubbedBytes = replica.ScrubbedBytes,
@@ -116,11 +119,12 @@ internal sealed class ReplicaReports(
             Transactions = replica.Transactions,
             Revision = replica.IsBlank ? 0 : replica.Revision,
             WritePressure = replica.Pressure,
-            DebtBytes = engine.DebtBytes,
+            DebtBytes = engine.CompactionDebtBytes,
             FlushedBytes = engine.FlushedBytes,
-            MergedBytes = engine.MergedBytes,
-            Learners = [.. now.Membership.All.Where(member => !replica.Members.IsFull(member)).Select(replica.PlaceOf)],
-            Standbys = [.. standbys.Select(replica.PlaceOf)],
+            MergedBytes = engine.CompactedBytes,
+            Learners = [.. raftStatus.Membership.All.Where(member => !replica.Members.IsFullMember(member)).Select(
+                replica.NodeOf)],
+            Standbys = [.. standbys.Select(replica.NodeOf)],
         };
     }
 
@@ -128,6 +132,6 @@ internal sealed class ReplicaReports(
     // change without it.
     private readonly record struct StatusKey(
         Role Role, Term Term, ReplicaId Vote, ReplicaId Leader, LogIndex Commit, long LogBytes, LogIndex Applied,
-        Membership Membership, long DiskBytes, long HeldBytes, long LeaderChanges, int Places, int Pressure,
+        Membership Membership, long DiskBytes, long HeldBytes, long LeaderChanges, int ReplicaCount, int Pressure,
         long MergedBytes, CheckCounts Checks, long ScrubbedBytes, long ScrubDamage, bool IsDamaged);
 }

@@ -15,23 +15,23 @@ internal sealed class ReplicaSleep(
 {
     // ShardLoop.Now and ShardLoop.Age (the same plus the ticks that a test has skipped) when the replica fell asleep.
     // Invariant: the shard's clock counts the ticks since then exactly once, when the replica wakes.
-    private long _sinceTick;
-    private long _sinceAge;
+    private long _sleepStartTick;
+    private long _sleepStartAge;
 
     // When the replica fell asleep, or last checked whether it must wake. A member that returns later wakes a leader.
     private long _checkedTick;
 
     // The ShardLoop.Age at which the replica next tries to release memory. Invariant: it is long.MaxValue only if
     // everything is flushed and the log was dropped during this sleep.
-    private long _nextRestAge;
+    private long _nextReleaseAge;
 
     /// <summary>True while the replica gets no ticks.</summary>
     public bool IsAsleep { get; private set; }
 
-    /// <summary>True while the replica is in the list of those that <see cref="SleepWatch"/> ticks.</summary>
-    public bool IsTicked { get; set; }
+    /// <summary>True while the replica is in the list of those that <see cref="SleepScheduler"/> ticks.</summary>
+    public bool IsInTickList { get; set; }
 
-    /// <summary>True while the replica is in the queue of those that <see cref="SleepWatch"/> flushes.</summary>
+    /// <summary>True while the replica is in the queue of those that <see cref="SleepScheduler"/> flushes.</summary>
     public bool AwaitsFlush { get; set; }
 
     /// <summary>True while the replica sleeps and is being flushed.</summary>
@@ -39,7 +39,7 @@ internal sealed class ReplicaSleep(
 
     /// <summary>The time for which a leader has slept, which the shard's clock has yet to count.</summary>
     public long UncountedMilliseconds =>
-        IsAsleep && clock.OfLeader is not null ? (loop.Now - _sinceTick) * loop.Config.TickMilliseconds : 0;
+        IsAsleep && clock.LeaderTime is not null ? (loop.Now - _sleepStartTick) * loop.Config.TickMilliseconds : 0;
 
     /// <summary>
     /// The nodes that get keepalives from this one while the group sleeps or has no leader. A learner sends them only
@@ -50,26 +50,26 @@ internal sealed class ReplicaSleep(
         get
         {
             if (!raft.Membership.IsLearner(replica.Id)) { return replica.Members.Nodes; }
-            if (replica.Peers.HearsLeader) { return [replica.PlaceOf(raft.Leader)]; }
+            if (replica.Peers.HasLeaderContact) { return [replica.NodeOf(raft.Leader)]; }
             return [.. replica.Members.NodesOfVoters];
         }
     }
 
     /// <summary>Falls asleep at the end of a tick, if nothing needs another tick.</summary>
-    public void BeginIfIdle()
+    public void SleepIfIdle()
     {
         if (jobs.IsPostponed) { return; }
         if (replica.IsTombstoned)
         {
-            Begin();
+            FallAsleep();
             return;
         }
 
         if (!raft.IsSleepDue) { return; }
         if (!replica.IsIdle) { return; }
-        if (!raft.TryFallAsleep(replica.Peers.HearsNodeOf)) { return; }
+        if (!raft.TrySleepAsLeader(replica.Peers.IsNodeReachable)) { return; }
         replica.MarkDirty(); // The event loop then sends the sleep announcement.
-        Begin();
+        FallAsleep();
     }
 
     /// <summary>Returns true if the message is the leader's announcement of sleep, and the replica follows.</summary>
@@ -78,8 +78,8 @@ internal sealed class ReplicaSleep(
         if (message is not Heartbeat { ReadRound: Heartbeat.SleepRound } announcement) { return false; }
         if (replica.IsTombstoned) { return false; }
         if (!replica.IsIdle) { return false; }
-        if (!raft.TryFollowIntoSleep(announcement)) { return false; }
-        if (!IsAsleep) { Begin(); }
+        if (!raft.TrySleepAsFollower(announcement)) { return false; }
+        if (!IsAsleep) { FallAsleep(); }
         return true;
     }
 
@@ -91,9 +91,9 @@ internal sealed class ReplicaSleep(
         IsAsleep = false;
         loop.Sleep.KeepAwake(replica);
         if (replica.IsTombstoned) { return; }
-        clock.Slept(loop.Now - _sinceTick);
+        clock.AddSleptTicks(loop.Now - _sleepStartTick);
         replica.Peers.RestartTimeouts();
-        raft.WakeUp(replica.Peers.HearsNodeOf(raft.Leader), notifiesLeader);
+        raft.WakeUp(replica.Peers.IsNodeReachable(raft.Leader), notifiesLeader);
         replica.MarkDirty();
     }
 
@@ -105,12 +105,12 @@ internal sealed class ReplicaSleep(
     {
         if (!IsAsleep) { return; }
         jobs.Retry();
-        if (IsRestDue()) { Rest(); }
+        if (IsMemoryReleaseDue()) { ReleaseMemory(); }
         if (replica.IsTombstoned) { return; }
         replica.MaintainFiles();
         bool isDue = raft.Role == Role.Leader
-            ? IsMemberBack() || replica.IsPeriodicWorkDue || !replica.Peers.HearsQuorumOfNodes()
-            : !replica.Peers.HearsNodeOf(raft.Leader);
+            ? HasMemberReturned() || replica.IsPeriodicWorkDue || !replica.Peers.ReachesNodeQuorum()
+            : !replica.Peers.IsNodeReachable(raft.Leader);
         _checkedTick = loop.Now;
         if (!isDue) { return; }
         if (raft.Role != Role.Leader) { Probes.WokenBySilence.Hit(); }
@@ -127,48 +127,48 @@ internal sealed class ReplicaSleep(
         return IsBeingFlushed;
     }
 
-    private void Begin()
+    private void FallAsleep()
     {
-        Invariant.Holds(!IsAsleep, $"{replica.Shard} has slept since tick {_sinceTick}");
+        Invariant.Holds(!IsAsleep, $"{replica.Shard} has slept since tick {_sleepStartTick}");
         IsAsleep = true;
-        _sinceTick = _checkedTick = loop.Now;
-        _sinceAge = loop.Age;
-        _nextRestAge = loop.Age + loop.Config.RestTicks;
+        _sleepStartTick = _checkedTick = loop.Now;
+        _sleepStartAge = loop.TicksWithSkips;
+        _nextReleaseAge = loop.TicksWithSkips + loop.Config.IdleCloseTicks;
         loop.Sleep.AddKeepalivePeers(replica);
         Probes.FellAsleep.Hit();
     }
 
-    private bool IsMemberBack()
+    private bool HasMemberReturned()
     {
         foreach (NodeId member in replica.Members.Nodes)
         {
-            if (loop.Hearing.IsBackSince(member, _checkedTick)) { return true; }
+            if (loop.Liveness.HasReturnedSince(member, _checkedTick)) { return true; }
         }
 
         return false;
     }
 
-    private bool IsRestDue()
+    private bool IsMemoryReleaseDue()
     {
-        if (loop.Age - _sinceAge < loop.Config.RestTicks) { return false; }
-        return loop.Age >= _nextRestAge || !replica.Engine.IsResting;
+        if (loop.TicksWithSkips - _sleepStartAge < loop.Config.IdleCloseTicks) { return false; }
+        return loop.TicksWithSkips >= _nextReleaseAge || !replica.Engine.IsIdle;
     }
 
     // Releases the memory whose contents can be read from disk again. Data that only memory and the log hold is flushed
     // some time later.
-    private void Rest()
+    private void ReleaseMemory()
     {
-        _nextRestAge = loop.Age + loop.Config.RestTicks;
+        _nextReleaseAge = loop.TicksWithSkips + loop.Config.IdleCloseTicks;
         if (replica.Engine.Flushed.Index != replica.Applied) { QueueFlushIfDue(); }
         else if (CanDropLog()) { DropLog(); }
         replica.ReleaseBuffers();
-        if (replica.Engine.Rest()) { loop.Sleep.Rested++; }
+        if (replica.Engine.ReleaseIdleResources()) { loop.Sleep.IdleCloseCount++; }
     }
 
     private void QueueFlushIfDue()
     {
         if (replica.IsTombstoned) { return; }
-        if (loop.Age - _sinceAge >= loop.Config.FlushAsleepTicks) { loop.Sleep.FlushInTurn(replica); }
+        if (loop.TicksWithSkips - _sleepStartAge >= loop.Config.FlushAsleepTicks) { loop.Sleep.EnqueueFlush(replica); }
     }
 
     // A member that is unreachable or has just returned may lack entries, and would need a snapshot without the log.
@@ -176,12 +176,12 @@ internal sealed class ReplicaSleep(
     {
         if (replica.IsTombstoned) { return false; }
         if (raft.LastIndex != replica.Engine.Flushed.Index) { return false; }
-        if (IsMemberBack()) { return false; }
+        if (HasMemberReturned()) { return false; }
 
         // Only the leader hears the learners.
         foreach (NodeId member in raft.Role == Role.Leader ? replica.Members.Nodes : replica.Members.NodesOfVoters)
         {
-            if (!loop.Hearing.Hears(member)) { return false; }
+            if (!loop.Liveness.IsLive(member)) { return false; }
         }
 
         return true;
@@ -189,11 +189,11 @@ internal sealed class ReplicaSleep(
 
     private void DropLog()
     {
-        _nextRestAge = long.MaxValue;
+        _nextReleaseAge = long.MaxValue;
         long before = raft.LogBytes;
         log.DropAll();
         if (raft.LogBytes == before) { return; }
         Probes.SleptWithoutLog.Hit();
-        loop.NoteStatus(replica);
+        loop.MarkStatusChanged(replica);
     }
 }

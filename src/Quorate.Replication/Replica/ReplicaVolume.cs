@@ -20,7 +20,7 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
     /// <summary>
     /// True if the ledger shows enough other copies of all files, so that this replica's may be deleted.
     /// </summary>
-    public bool IsSpare => machine.CanSpare(replica.Id, replica.Membership.Voters, static _ => true);
+    public bool IsRedundant => machine.CanRemoveReplica(replica.Id, replica.Membership.Voters, static _ => true);
 
     /// <summary>Durably creates the directory for the files, unless it exists.</summary>
     public void CreateDirectory()
@@ -31,23 +31,23 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
     }
 
     /// <summary>Updates the sizes after the applied state was published.</summary>
-    public void Published()
+    public void OnPublished()
     {
-        Size = replica.KnowsNoMembers ? null : new(machine.ContentBytes, machine.ChunkCount);
+        Size = replica.IsUninitialized ? null : new(machine.ContentBytes, machine.ChunkCount);
         FileBytes = machine.ReplicaBytes;
     }
 
     /// <summary>True if this replica, as the leader, may remove a learner, whose node then deletes its files.</summary>
-    public bool CanSpare(ReplicaId learner, Func<NodeId, bool> isAlive)
+    public bool CanRemoveLearner(ReplicaId learner, Func<NodeId, bool> isAlive)
     {
         // No member can fetch files from a node that has left the cluster.
-        NodeId place = replica.PlaceOf(learner);
-        if (loop.Map.Members.All(member => member.Node != place)) { return true; }
+        NodeId node = replica.NodeOf(learner);
+        if (loop.Map.Members.All(member => member.Node != node)) { return true; }
 
         // The membership is that of the last applied entry, so the state includes the demotion.
-        return replica is { CanChangeMembers: true, IsHalted: false, IsUnfinished: false }
+        return replica is { CanChangeMembers: true, IsHalted: false, IsEntryPartlyApplied: false }
             && !loop.Volumes.HasUnrecordedFiles(replica.Shard)
-            && machine.CanSpare(learner, replica.Membership.Voters, other => isAlive(replica.PlaceOf(other)));
+            && machine.CanRemoveReplica(learner, replica.Membership.Voters, other => isAlive(replica.NodeOf(other)));
     }
 
     /// <summary>
@@ -55,8 +55,9 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
     /// its files. The placement planner ignores a shard while a replica moves. But this volume has fewer live voters
     /// than its replication factor, and the move may not finish until the planner adds one.
     /// </summary>
-    public bool NeedsPlanner(ShardPlacements known, Func<NodeId, bool> isAlive) =>
-        !replica.Members.Placements.SequenceEqual(known.Members)
-        && known.Wanted.All(wanted => wanted.Part == ReplicaPart.None || replica.Members.Placements.Contains(wanted))
-        && replica.Membership.Voters.Select(replica.PlaceOf).Count(isAlive) < known.Copies;
+    public bool NeedsPlanner(ShardPlacements placements, Func<NodeId, bool> isAlive) =>
+        !replica.Members.Placements.SequenceEqual(placements.Members)
+        && placements.Desired.All(
+            wanted => wanted.Role == ReplicaRole.None || replica.Members.Placements.Contains(wanted))
+        && replica.Membership.Voters.Select(replica.NodeOf).Count(isAlive) < placements.ReplicationFactor;
 }

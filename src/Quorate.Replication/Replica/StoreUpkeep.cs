@@ -12,15 +12,16 @@ internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine
     private const int ShortageDivisor = 5;
     private const long IdleBytes = 64 * 1024; // A shard that applies less between two garbage checks is idle.
 
-    private long _checkedTick;
-    private long _appliedBytes;
-    private long _forgotten;
+    private long _lastCheckTick;
+    private long _appliedAtLastCheck;
+    private long _obsoleteAtLastCheck;
 
     private bool IsShortOfSpace => loop.View.DiskNearlyFull || loop.View.Space == SpaceLevel.Scarce;
 
     /// <summary>True if the next check for garbage is due within this number of ticks.</summary>
     public bool IsDueWithin(int ticks) =>
-        loop.Age + ticks - _checkedTick >= loop.Config.GarbageTicks / (IsShortOfSpace ? ShortageDivisor : 1);
+        loop.TicksWithSkips + ticks - _lastCheckTick
+            >= loop.Config.GarbageCheckTicks / (IsShortOfSpace ? ShortageDivisor : 1);
 
     /// <summary>Runs in each tick of the replica, and once per election timeout while the replica sleeps.</summary>
     /// <returns>True if the engine may have jobs now.</returns>
@@ -28,14 +29,15 @@ internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine
     {
         if (replica.IsBlank || replica.IsHalted) { return false; }
         StorageEngine engine = replica.Engine;
-        engine.LearnDeadRuns();
+        engine.PublishDeadRuns();
         if (!IsDueWithin(0)) { return false; }
-        engine.LookForGarbage(hasForgotten: machine.Forgotten != _forgotten, IsShortOfSpace);
+        engine.CheckForGarbage(filterDropsMore: machine.GarbageCount != _obsoleteAtLastCheck, IsShortOfSpace);
 
         // The memtable of an idle shard never fills, and only a flush frees the log.
-        bool isAtRest = replica.AppliedBytes - _appliedBytes < IdleBytes;
-        if (isAtRest && log.IsWorthFlush(engine.Flushed.Index)) { replica.RequestFlush(); }
-        (_checkedTick, _forgotten, _appliedBytes) = (loop.Age, machine.Forgotten, replica.AppliedBytes);
+        bool isIdle = replica.AppliedBytes - _appliedAtLastCheck < IdleBytes;
+        if (isIdle && log.IsWorthFlush(engine.Flushed.Index)) { replica.RequestFlush(); }
+        (_lastCheckTick, _obsoleteAtLastCheck, _appliedAtLastCheck) =
+            (loop.TicksWithSkips, machine.GarbageCount, replica.AppliedBytes);
         return true; // This also deletes the files that readers have released meanwhile.
     }
 }

@@ -39,7 +39,7 @@ public sealed record RestoreState(RestoreStage Stage, ulong Id, ulong Source)
     private const byte Format = 1;
 
     /// <summary>True if a restore has begun and is not complete, so that the store may hold a partial dump.</summary>
-    public bool IsFilling => Stage < RestoreStage.Done;
+    public bool IsInProgress => Stage < RestoreStage.Done;
 
     /// <summary>The number of batches that were written.</summary>
     internal ulong Batches { get; init; }
@@ -84,14 +84,15 @@ public sealed record RestoreState(RestoreStage Stage, ulong Id, ulong Source)
     public static bool IsIncomplete(Keyspace keyspace, ShardId shard, IStoreReader store)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
-        return Read(store) is { } state ? state.IsFilling : Fills(keyspace, shard);
+        return Read(store) is { } state ? state.IsInProgress : IsRestoreTarget(keyspace, shard);
     }
 
     /// <summary>
     /// True if a shard gets its initial state from a restore, instead of from a split or by starting empty.
     /// </summary>
-    internal static bool Fills(Keyspace keyspace, ShardId shard) =>
-        keyspace.Restore is not null && keyspace.SplitInto(shard) is null && keyspace.RoleOf(shard).TakesDump;
+    internal static bool IsRestoreTarget(Keyspace keyspace, ShardId shard) =>
+        keyspace.Restore is not null && keyspace.SplitThatCreated(shard) is null
+            && keyspace.RoleOf(shard).IsRestoredFromDump;
 
     internal void Write(IStoreWriter store)
     {

@@ -129,12 +129,12 @@ public readonly record struct RestoreStep(RestoreAction Action, ulong Id)
     }
 
     /// <summary>True if a command is a step of a restore.</summary>
-    internal static bool Is(ReadOnlySpan<byte> command) => command is [0, Kind, ..];
+    internal static bool IsRestoreStep(ReadOnlySpan<byte> command) => command is [0, Kind, ..];
 
     /// <summary>True if a command carries records, and therefore needs disk space like a client's write.</summary>
     internal static bool IsWrite(ReadOnlySpan<byte> command) => command is [0, Kind, (byte)RestoreAction.Write, ..];
 
-    /// <summary>Reads a command for which <see cref="Is"/> holds; null if it is malformed.</summary>
+    /// <summary>Reads a command for which <see cref="IsRestoreStep"/> holds; null if it is malformed.</summary>
     internal static RestoreStep? Read(ReadOnlySpan<byte> command, out ReadOnlySpan<byte> records)
     {
         var reader = new ByteReader(command[2..]);

@@ -11,13 +11,13 @@ namespace Quorate.Replication;
 internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachine machine, ReplicaClock clock)
 {
     private RestoreState? _state;
-    private bool _mayLag = true; // False once the replica is known not to be waiting for a restore.
+    private bool _mayBeBehind = true; // False once the replica is known not to be waiting for a restore.
 
     /// <summary>True if client commands are rejected, because the shard is being restored or was closed.</summary>
     public bool RefusesCommands { get; private set; }
 
     /// <summary>True from the start of a restore until it is complete, and for a shard that was closed.</summary>
-    public bool IsUnderWay => _state is { Stage: RestoreStage.Closed } or { IsFilling: true };
+    public bool IsActiveOrClosed => _state is { Stage: RestoreStage.Closed } or { IsInProgress: true };
 
     /// <summary>
     /// True while no further entry may be applied. A dump lists the newest version of a key first, but the engine
@@ -31,7 +31,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
     /// True if the cluster's metadata shows the restore as finished, but this replica has not applied all of it. Any
     /// thread may call this.
     /// </summary>
-    public bool IsBehind => _mayLag && LagsBehindMap();
+    public bool IsBehind => _mayBeBehind && LagsBehindMap();
 
     /// <summary>True if the state began with the records of a backup.</summary>
     public bool IsRestored => _state is { Stage: RestoreStage.Done };
@@ -41,31 +41,31 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
     private IRestoreRules Rules => machine.Restore!;
 
     // A record that spans several batches is stored in pieces, each under the restore key plus its batch number (u64).
-    private static ReadOnlySpan<byte> FirstPiece => [0, (byte)'R', 0];
+    private static ReadOnlySpan<byte> FirstPieceKey => [0, (byte)'R', 0];
 
     /// <summary>Reads the restore state from a newly opened store, and opens the state machine.</summary>
     public void Open()
     {
-        Note(RestoreState.Read(Store));
+        SetState(RestoreState.Read(Store));
         OpenMachine();
-        Published();
+        OnPublished();
     }
 
     /// <summary>
     /// Opens the state machine. During a restore it gets an empty store, unless it must keep serving.
     /// </summary>
     public void OpenMachine() =>
-        machine.Open(_state is { IsFilling: true } && !Rules.StaysOpen ? EmptyStore.Instance : Store);
+        machine.Open(_state is { IsInProgress: true } && !Rules.StaysOpen ? EmptyStore.Instance : Store);
 
     /// <summary>
     /// Called after the applied state was published to readers, which makes a finished restore visible.
     /// </summary>
-    public void Published()
+    public void OnPublished()
     {
-        if (_state is { IsFilling: false }) { _mayLag = false; }
+        if (_state is { IsInProgress: false }) { _mayBeBehind = false; }
     }
 
-    /// <summary>Applies a command for which <see cref="RestoreStep.Is"/> holds.</summary>
+    /// <summary>Applies a command for which <see cref="RestoreStep.IsRestoreStep"/> holds.</summary>
     public RestoreReply Apply(ReadOnlySpan<byte> command, LogIndex index, int level)
     {
         if (level < FeatureLevel.LiveRestore) { return RestoreReply.TooEarly; }
@@ -76,7 +76,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
 
         switch (step.Action)
         {
-            case RestoreAction.Check: return IsFree() ? RestoreReply.Done : RestoreReply.InUse;
+            case RestoreAction.Check: return CanBeOverwritten() ? RestoreReply.Done : RestoreReply.InUse;
             case RestoreAction.Begin: return Begin(step);
             case RestoreAction.Cancel: return Cancel(step.Id);
             case RestoreAction.Close: return Close(step.Id);
@@ -99,7 +99,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
                 _ => RestoreReply.Invalid,
             };
         }
-        catch (Exception defect) when (MalformedRecord.MayCause(defect)) // Every replica fails at this same entry.
+        catch (Exception error) when (MalformedRecord.MayCause(error)) // Every replica fails at this same entry.
         {
             Save(state with { Stage = RestoreStage.Failed });
             OpenMachine();
@@ -119,16 +119,16 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
     {
         ShardId shard = replica.Shard;
         Keyspace? keyspace = loop.LatestKeyspaces.Find(shard);
-        if (keyspace is not null && RestoreState.Fills(keyspace, shard)) { return !keyspace.IsRestoring; }
-        if (keyspace is not null || shard == ShardId.First || shard == ShardId.Cluster) { _mayLag = false; }
+        if (keyspace is not null && RestoreState.IsRestoreTarget(keyspace, shard)) { return !keyspace.IsRestoring; }
+        if (keyspace is not null || shard == ShardId.First || shard == ShardId.Cluster) { _mayBeBehind = false; }
         return false;
     }
 
     // True if a restore may begin: the shard is unused, or has an unfinished restore that can be replaced.
-    private bool IsFree()
+    private bool CanBeOverwritten()
     {
-        if (_state is { IsFilling: true }) { return Rules.StaysOpen; }
-        machine.Finish(Store);
+        if (_state is { IsInProgress: true }) { return Rules.StaysOpen; }
+        machine.FlushBufferedWrites(Store);
         return Rules.IsUnused(Store);
     }
 
@@ -136,8 +136,8 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
     {
         if (_state is { Stage: RestoreStage.Closed }) { return RestoreReply.InUse; }
         if (_state?.Id == step.Id) { return RestoreReply.Done; }
-        if (!IsFree()) { return RestoreReply.InUse; }
-        if (_state is { IsFilling: true }) { Discard(); }
+        if (!CanBeOverwritten()) { return RestoreReply.InUse; }
+        if (_state is { IsInProgress: true }) { Discard(); }
         Rules.Begin(Store);
         Save(new(RestoreStage.Loading, step.Id, step.Source));
         OpenMachine();
@@ -148,7 +148,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
     // Only the default keyspace needs this. For any other keyspace, canceling deletes the shards.
     private RestoreReply Cancel(ulong id)
     {
-        if (_state is not { IsFilling: true } state || (id != 0 && id != state.Id) || !Rules.StaysOpen)
+        if (_state is not { IsInProgress: true } state || (id != 0 && id != state.Id) || !Rules.StaysOpen)
         {
             return RestoreReply.NotRunning;
         }
@@ -162,17 +162,21 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
     private RestoreReply Close(ulong id)
     {
         if (_state is { Stage: RestoreStage.Closed }) { return RestoreReply.Done; }
-        if (replica.Shard == ShardId.First || _state is { IsFilling: true } || !IsFree()) { return RestoreReply.InUse; }
+        if (replica.Shard == ShardId.First || _state is { IsInProgress: true } || !CanBeOverwritten())
+        {
+            return RestoreReply.InUse;
+        }
+
         Save(new(RestoreStage.Closed, id, Source: 0));
         return RestoreReply.Done;
     }
 
     private void Discard()
     {
-        machine.Finish(Store);
+        machine.FlushBufferedWrites(Store);
         Rules.Discard(Store);
         Store.DeleteRange(HostRecords.RestoreKey, HostRecords.RestoreUpper);
-        Note(null);
+        SetState(null);
     }
 
     private RestoreReply Write(RestoreState state, in RestoreStep step, ReadOnlySpan<byte> records)
@@ -185,26 +189,26 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
         }
 
         if (step.IsPartial) { Store.Put(PieceKey(step.Number), records); }
-        else { Add(state.PartialBytes == 0 ? records : Joined(state.PartialBytes, records)); }
+        else { AddRecords(state.PartialBytes == 0 ? records : JoinPieces(state.PartialBytes, records)); }
         int partial = step.IsPartial ? state.PartialBytes + records.Length : 0;
         Save(state with { Batches = state.Batches + 1, PartialBytes = partial });
         return RestoreReply.Done;
     }
 
-    private ReadOnlySpan<byte> Joined(int storedBytes, ReadOnlySpan<byte> last)
+    private ReadOnlySpan<byte> JoinPieces(int storedBytes, ReadOnlySpan<byte> last)
     {
         var whole = new ByteWriter(storedBytes + last.Length);
-        using (ICursor pieces = Store.OpenCursor(FirstPiece, HostRecords.RestoreUpper))
+        using (ICursor pieces = Store.OpenCursor(FirstPieceKey, HostRecords.RestoreUpper))
         {
             for (bool isValid = pieces.SeekFirst(); isValid; isValid = pieces.Next()) { whole.Raw(pieces.Value); }
         }
 
-        Store.DeleteRange(FirstPiece, HostRecords.RestoreUpper);
+        Store.DeleteRange(FirstPieceKey, HostRecords.RestoreUpper);
         whole.Raw(last);
         return whole.Written;
     }
 
-    private void Add(ReadOnlySpan<byte> records)
+    private void AddRecords(ReadOnlySpan<byte> records)
     {
         IRestoreRules rules = Rules;
         var reader = new ByteReader(records);
@@ -232,7 +236,11 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
         }
 
         if (state.Stage != RestoreStage.Sealed) { return RestoreReply.Done; }
-        if (index == state.SealedAt || !Rules.Derive(state.Point, clock.Applied, Store)) { return RestoreReply.More; }
+        if (index == state.SealedAt || !Rules.BuildDerivedState(state.Point, clock.Applied, Store))
+        {
+            return RestoreReply.More;
+        }
+
         Save(state with { Stage = RestoreStage.Derived });
         return RestoreReply.Done;
     }
@@ -242,7 +250,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
         if (state.Stage < RestoreStage.Derived) { return RestoreReply.OutOfOrder; }
         if (state.Stage == RestoreStage.Derived)
         {
-            machine.Finish(Store);
+            machine.FlushBufferedWrites(Store);
             bool hasDumpedUsers = Rules.Complete(state.Point, replica.Shard, Store);
             machine.Open(Store);
             if (!Rules.StaysOpen) { clock.Jump(state.Point.Clock); }
@@ -250,7 +258,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
             Save(state);
             if (level >= FeatureLevel.HistoryEpochs && !step.ContinuesHistory)
             {
-                replica.BeginEpoch(replica.EntryMilliseconds, after: (long)step.Source);
+                replica.BeginEpoch(replica.EntryMilliseconds, restoredEpochTime: (long)step.Source);
             }
 
             loop.Report(replica.Shard, "shard-restore", "state=done");
@@ -262,12 +270,13 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
     private void Save(RestoreState state)
     {
         state.Write(Store);
-        Note(state);
+        SetState(state);
     }
 
-    private void Note(RestoreState? state)
+    private void SetState(RestoreState? state)
     {
         _state = state;
-        RefusesCommands = state is { Stage: RestoreStage.Closed } || (state is { IsFilling: true } && !Rules.StaysOpen);
+        RefusesCommands =
+            state is { Stage: RestoreStage.Closed } || (state is { IsInProgress: true } && !Rules.StaysOpen);
     }
 }

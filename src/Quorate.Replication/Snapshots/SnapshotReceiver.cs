@@ -13,33 +13,34 @@ internal sealed class SnapshotReceiver
     private readonly Replica _replica;
     private readonly SnapshotTransfers _transfers;
     private readonly NodeId _from;
-    private readonly string _incoming;
+    private readonly string _tempDirectory;
     private readonly string _directory;
-    private readonly long _total;
-    private readonly Queue<SnapshotChunk> _waiting = [];
+    private readonly long _totalBytes;
+    private readonly Queue<SnapshotChunk> _pendingChunks = [];
     private readonly long _windowBytes;
 
     // Offsets in the concatenation of all files. Invariant: _written <= _enqueued <= _totalBytes, and _pendingChunks
     // holds the bytes between the first two, in order.
     private long _enqueued;
     private long _written;
-    private bool _isWorking; // Invariant: at most one job runs at a time.
+    private bool _isJobRunning; // Invariant: at most one job runs at a time.
     private bool _isCreated;
     private bool _isAbandoned;
 
     public SnapshotReceiver(
-        Replica replica, SnapshotTransfers transfers, SnapshotOffer offer, NodeId from, string incoming, int generation)
+        Replica replica, SnapshotTransfers transfers, SnapshotOffer offer, NodeId from, string tempDirectory,
+        int generation)
     {
         _replica = replica;
         _transfers = transfers;
         Offer = offer;
         _from = from;
-        _incoming = incoming;
+        _tempDirectory = tempDirectory;
         _directory = replica.Directory;
         Generation = generation;
-        _total = offer.Files.Sum(file => file.Length);
+        _totalBytes = offer.Files.Sum(file => file.Length);
         _windowBytes = 8L * replica.Config.SnapshotChunkBytes;
-        WorkNext();
+        StartNextJob();
     }
 
     public SnapshotOffer Offer { get; }
@@ -54,83 +55,84 @@ internal sealed class SnapshotReceiver
     public bool IsFinishing { get; private set; }
 
     /// <summary>Acknowledges a repeated offer, whose earlier reply was lost.</summary>
-    public void OfferedAgain() => Acknowledge();
+    public void OnRepeatedOffer() => Acknowledge();
 
-    public void Received(in SnapshotChunk chunk)
+    public void OnChunk(in SnapshotChunk chunk)
     {
         if (IsFinishing || _isAbandoned) { return; }
 
         // The chunk is out of order or exceeds the window. The reply tells the sender where to resume.
-        if (chunk.Bytes.IsEmpty || chunk.Offset != _enqueued || chunk.Bytes.Length > _total - _enqueued || _enqueued - _written > _windowBytes)
+        if (chunk.Bytes.IsEmpty || chunk.Offset != _enqueued || chunk.Bytes.Length > _totalBytes - _enqueued || _enqueued - _written > _windowBytes)
         {
-            Probes.PieceUnexpected.Hit();
+            Probes.ChunkOutOfOrder.Hit();
             Acknowledge();
             return;
         }
 
-        _waiting.Enqueue(chunk with { Bytes = ByteArrays.Copy(chunk.Bytes.Span) }); // The frame is reused.
+        _pendingChunks.Enqueue(chunk with { Bytes = ByteArrays.Copy(chunk.Bytes.Span) }); // The frame is reused.
         _enqueued += chunk.Bytes.Length;
-        WorkNext();
+        StartNextJob();
     }
 
     /// <summary>Stops the transfer, and deletes its files once no job uses them.</summary>
     public void Abandon()
     {
         _isAbandoned = true;
-        if (!_isWorking) { DeleteIncoming(); }
+        if (!_isJobRunning) { DeleteFiles(); }
     }
 
-    private void WorkNext()
+    private void StartNextJob()
     {
-        if (_isWorking || _isAbandoned) { return; }
+        if (_isJobRunning || _isAbandoned) { return; }
         if (!_isCreated)
         {
-            Work("create", CreateDirectory, () => _isCreated = true);
+            StartJob("create", CreateDirectory, () => _isCreated = true);
         }
-        else if (_waiting.TryPeek(out SnapshotChunk chunk))
+        else if (_pendingChunks.TryPeek(out SnapshotChunk chunk))
         {
             Invariant.Holds(
-                chunk.Offset == _written && _enqueued <= _total,
-                $"a chunk at {chunk.Offset} follows {_written}; {_enqueued} of {_total} bytes have arrived");
-            Work("write", () => Write(chunk), () =>
+                chunk.Offset == _written && _enqueued <= _totalBytes,
+                $"a chunk at {chunk.Offset} follows {_written}; {_enqueued} of {_totalBytes} bytes have arrived");
+            StartJob("write", () => Write(chunk), () =>
             {
-                _waiting.Dequeue();
+                _pendingChunks.Dequeue();
                 _written += chunk.Bytes.Length;
             });
         }
-        else if (_written == _total && !IsFinishing)
+        else if (_written == _totalBytes && !IsFinishing)
         {
             Invariant.Holds(
-                _written == _enqueued && _enqueued == _total, $"{_written} written, {_enqueued} of {_total} received");
+                _written == _enqueued && _enqueued == _totalBytes,
+                $"{_written} written, {_enqueued} of {_totalBytes} received");
             IsFinishing = true;
-            Work("verify", Finish, () => _transfers.Received(this));
+            StartJob("verify", VerifyAndRename, () => _transfers.OnReceiveCompleted(this));
         }
     }
 
-    private void Work(string name, Action run, Action done)
+    private void StartJob(string name, Action run, Action onSuccess)
     {
-        Invariant.Holds(!_isWorking, $"the job {name} would run beside another");
-        _isWorking = true;
+        Invariant.Holds(!_isJobRunning, $"the job {name} would run beside another");
+        _isJobRunning = true;
         _replica.ReceivingJobs++;
         _replica.Run(new FileJob($"{Offer.Shard} snapshot {name}", run, failure =>
         {
-            _isWorking = false;
+            _isJobRunning = false;
             _replica.ReceivingJobs--;
             if (_isAbandoned)
             {
-                DeleteIncoming();
+                DeleteFiles();
                 return;
             }
 
             if (failure is null)
             {
-                done();
+                onSuccess();
                 if (!IsFinishing) { Acknowledge(); }
-                WorkNext();
+                StartNextJob();
             }
-            else if (FileJob.IsSurvivable(failure) || failure is CorruptFileException)
+            else if (FileJob.IsTransient(failure) || failure is CorruptFileException)
             {
-                _transfers.Failed(this, failure);
+                _transfers.OnReceiveFailed(this, failure);
             }
             else
             {
@@ -141,57 +143,57 @@ internal sealed class SnapshotReceiver
 
     private void CreateDirectory()
     {
-        _replica.Files.DeleteDirectory(_incoming);
-        _replica.Files.CreateDirectory(_incoming);
-        foreach ((string name, _) in Offer.Files) { _replica.Files.Open(_incoming + "/" + name, OpenMode.Create).Dispose(); }
+        _replica.Files.DeleteDirectory(_tempDirectory);
+        _replica.Files.CreateDirectory(_tempDirectory);
+        foreach ((string name, _) in Offer.Files) { _replica.Files.Open(_tempDirectory + "/" + name, OpenMode.Create).Dispose(); }
     }
 
     private void Write(SnapshotChunk chunk)
     {
-        long inFile = chunk.Offset;
+        long fileOffset = chunk.Offset;
         int index = 0;
-        while (inFile >= Offer.Files[index].Length)
+        while (fileOffset >= Offer.Files[index].Length)
         {
-            inFile -= Offer.Files[index].Length;
+            fileOffset -= Offer.Files[index].Length;
             index++;
         }
 
-        if (inFile + chunk.Bytes.Length > Offer.Files[index].Length)
+        if (fileOffset + chunk.Bytes.Length > Offer.Files[index].Length)
         {
-            throw new CorruptFileException(_incoming, chunk.Offset, "the piece runs past the end of its file");
+            throw new CorruptFileException(_tempDirectory, chunk.Offset, "the piece runs past the end of its file");
         }
 
-        using IFile file = _replica.Files.Open(_incoming + "/" + Offer.Files[index].Name, OpenMode.ReadWrite);
-        file.Write(inFile, chunk.Bytes.Span);
+        using IFile file = _replica.Files.Open(_tempDirectory + "/" + Offer.Files[index].Name, OpenMode.ReadWrite);
+        file.Write(fileOffset, chunk.Bytes.Span);
     }
 
-    private void Finish()
+    private void VerifyAndRename()
     {
         foreach ((string name, _) in Offer.Files)
         {
-            using IFile file = _replica.Files.Open(_incoming + "/" + name, OpenMode.ReadWrite);
+            using IFile file = _replica.Files.Open(_tempDirectory + "/" + name, OpenMode.ReadWrite);
             file.Sync();
         }
 
-        StorageEngine.InstallCheckpoint(_replica.Files, _incoming, Offer.Manifest.Span);
-        _replica.Files.SyncDirectory(_incoming);
-        _replica.Files.Rename(_incoming, ReplicaStore.Generation(_directory, Generation));
+        StorageEngine.InstallCheckpoint(_replica.Files, _tempDirectory, Offer.Manifest.Span);
+        _replica.Files.SyncDirectory(_tempDirectory);
+        _replica.Files.Rename(_tempDirectory, ReplicaStore.Generation(_directory, Generation));
         _replica.Files.SyncDirectory(_directory);
     }
 
     private void Acknowledge() => PeerFrame.AddProgress(
         _replica.FrameTo(_from), new(Offer.Shard, Offer.Stream, SnapshotState.Receiving, _written));
 
-    private void DeleteIncoming()
+    private void DeleteFiles()
     {
-        string incoming = _incoming;
-        bool alsoFinal = IsFinishing;
+        string tempDirectory = _tempDirectory;
+        bool deletesFinalDirectory = IsFinishing;
         _replica.CleanUp(
             $"{Offer.Shard} snapshot delete",
             () =>
             {
-                _replica.Files.DeleteDirectory(incoming);
-                if (alsoFinal) { ReplicaStore.DeleteGeneration(_replica.Files, _directory, Generation); }
+                _replica.Files.DeleteDirectory(tempDirectory);
+                if (deletesFinalDirectory) { ReplicaStore.DeleteGeneration(_replica.Files, _directory, Generation); }
             });
     }
 }

@@ -17,17 +17,17 @@ internal sealed class SnapshotSender
     private readonly SnapshotOffer _offer;
     private readonly NodeId _node;
     private readonly string _directory;
-    private readonly long _total;
-    private readonly long _beganTick;
+    private readonly long _totalBytes;
+    private readonly long _startTick;
 
     // Offsets in the concatenation of all files. Invariant: 0 <= _acknowledged <= _next <= _totalBytes.
     private long _acknowledged;
     private long _next;
-    private bool _accepted;
+    private bool _isOfferAccepted;
     private bool _isReading;
-    private bool _isHeldBack;
-    private long _heardTick;
-    private long _sentTick;
+    private bool _isRateLimited;
+    private long _lastReplyTick;
+    private long _lastSendTick;
 
     public SnapshotSender(
         Replica replica, SnapshotTransfers transfers, EngineCheckpoint checkpoint, SnapshotOffer offer, NodeId node,
@@ -39,8 +39,8 @@ internal sealed class SnapshotSender
         _offer = offer;
         _node = node;
         _directory = directory;
-        _total = offer.Files.Sum(file => file.Length);
-        _heardTick = _beganTick = replica.Now;
+        _totalBytes = offer.Files.Sum(file => file.Length);
+        _lastReplyTick = _startTick = replica.Now;
         SendOffer();
     }
 
@@ -48,7 +48,7 @@ internal sealed class SnapshotSender
 
     public ulong Stream => _offer.Stream;
 
-    public bool IsOver { get; private set; }
+    public bool IsClosed { get; private set; }
 
     /// <summary>True if one of its files cannot be read.</summary>
     public bool IsUnreadable { get; private set; }
@@ -56,24 +56,24 @@ internal sealed class SnapshotSender
     public LogPosition Position => _offer.Position;
 
     /// <summary>The progress of the transfer.</summary>
-    public SentCopy Progress => new(_offer.Shard, _node, _acknowledged, _total, (_replica.Now - _beganTick) * _replica.Config.TickMilliseconds);
+    public SnapshotSendStatus Progress => new(_offer.Shard, _node, _acknowledged, _totalBytes, (_replica.Now - _startTick) * _replica.Config.TickMilliseconds);
 
     /// <summary>Handles a progress report of the receiver.</summary>
     /// <returns>Null while the transfer continues; otherwise whether it succeeded.</returns>
-    public bool? Progressed(in SnapshotProgress progress)
+    public bool? OnProgress(in SnapshotProgress progress)
     {
-        _heardTick = _replica.Now;
+        _lastReplyTick = _replica.Now;
         if (progress.State != SnapshotState.Receiving) { return progress.State == SnapshotState.Installed; }
-        if (!_accepted)
+        if (!_isOfferAccepted)
         {
             // This is the reply to an offer. The receiver may have restarted since an earlier one, so its offset may be
             // lower.
-            _accepted = true;
-            _acknowledged = Math.Clamp(progress.Offset, 0, _total);
+            _isOfferAccepted = true;
+            _acknowledged = Math.Clamp(progress.Offset, 0, _totalBytes);
             _next = _acknowledged;
         }
 
-        if (progress.Offset > _acknowledged && progress.Offset <= _total) { _acknowledged = progress.Offset; }
+        if (progress.Offset > _acknowledged && progress.Offset <= _totalBytes) { _acknowledged = progress.Offset; }
         if (_next < _acknowledged) { _next = _acknowledged; }
         ReadNext();
         return null;
@@ -84,63 +84,63 @@ internal sealed class SnapshotSender
     public bool Tick()
     {
         if (IsUnreadable) { return false; }
-        if (_isHeldBack) { ReadNext(); }
+        if (_isRateLimited) { ReadNext(); }
         long now = _replica.Now;
-        if (now - _heardTick > 30L * _replica.Config.Raft.ElectionTicks) { return false; }
-        if (now - Math.Max(_heardTick, _sentTick) < _replica.Config.Raft.ElectionTicks) { return true; }
+        if (now - _lastReplyTick > 30L * _replica.Config.Raft.ElectionTicks) { return false; }
+        if (now - Math.Max(_lastReplyTick, _lastSendTick) < _replica.Config.Raft.ElectionTicks) { return true; }
 
         // The offer, a chunk or a reply was lost, or the receiver has restarted and lost the transfer. The reply to a
         // new offer says where to resume.
-        _accepted = false;
+        _isOfferAccepted = false;
         SendOffer();
         return true;
     }
 
     public void Close()
     {
-        if (IsOver) { return; }
-        IsOver = true;
+        if (IsClosed) { return; }
+        IsClosed = true;
         if (!_isReading) { _checkpoint.Dispose(); }
     }
 
     private void SendOffer()
     {
-        _sentTick = _replica.Now;
+        _lastSendTick = _replica.Now;
         PeerFrame.AddOffer(_replica.FrameTo(_node), _offer);
     }
 
     private void ReadNext()
     {
         Invariant.Holds(
-            _acknowledged >= 0 && _acknowledged <= _next && _next <= _total,
-            $"acknowledged {_acknowledged}, next {_next}, of {_total} bytes");
+            _acknowledged >= 0 && _acknowledged <= _next && _next <= _totalBytes,
+            $"acknowledged {_acknowledged}, next {_next}, of {_totalBytes} bytes");
         int chunkBytes = _replica.Config.SnapshotChunkBytes;
-        if (IsOver || IsUnreadable || !_accepted || _isReading || _next >= _total || _next - _acknowledged >= (long)WindowChunks * chunkBytes) { return; }
-        _isHeldBack = !_transfers.MaySend(chunkBytes);
-        if (_isHeldBack) { return; } // The next tick tries again.
+        if (IsClosed || IsUnreadable || !_isOfferAccepted || _isReading || _next >= _totalBytes || _next - _acknowledged >= (long)WindowChunks * chunkBytes) { return; }
+        _isRateLimited = !_transfers.MaySend(chunkBytes);
+        if (_isRateLimited) { return; } // The next tick tries again.
 
         // A chunk never spans two files, so that it takes one read and one write.
         long offset = _next;
-        long inFile = offset;
+        long fileOffset = offset;
         int index = 0;
-        while (inFile >= _offer.Files[index].Length)
+        while (fileOffset >= _offer.Files[index].Length)
         {
-            inFile -= _offer.Files[index].Length;
+            fileOffset -= _offer.Files[index].Length;
             index++;
         }
 
         (string name, long length) = _offer.Files[index];
-        byte[] buffer = ByteArrays.Allocate((int)Math.Min(chunkBytes, length - inFile));
+        byte[] buffer = ByteArrays.Allocate((int)Math.Min(chunkBytes, length - fileOffset));
         _isReading = true;
         _replica.Run(new FileJob(
             $"{_offer.Shard} snapshot read",
             () =>
             {
                 using IFile file = _replica.Files.Open(_directory + "/" + name, OpenMode.Read);
-                int count = file.Read(inFile, buffer);
+                int count = file.Read(fileOffset, buffer);
                 if (count != buffer.Length)
                 {
-                    throw new CorruptFileException(file.Path, inFile, $"{count} bytes are left of {buffer.Length}");
+                    throw new CorruptFileException(file.Path, fileOffset, $"{count} bytes are left of {buffer.Length}");
                 }
             },
             failure => ReadFinished(offset, buffer, failure)));
@@ -149,7 +149,7 @@ internal sealed class SnapshotSender
     private void ReadFinished(long offset, byte[] buffer, Exception? failure)
     {
         _isReading = false;
-        if (IsOver)
+        if (IsClosed)
         {
             _checkpoint.Dispose();
             return;
@@ -158,12 +158,12 @@ internal sealed class SnapshotSender
         if (failure is not null)
         {
             IsUnreadable = failure is CorruptFileException or DiskException { Fault: DiskFault.Failed };
-            if (!IsUnreadable && !FileJob.IsSurvivable(failure)) { throw failure; }
+            if (!IsUnreadable && !FileJob.IsTransient(failure)) { throw failure; }
             return; // The tick tries again.
         }
 
         if (_next == offset) { _next = offset + buffer.Length; }
-        _sentTick = _replica.Now;
+        _lastSendTick = _replica.Now;
         _transfers.CountSent(To, buffer.Length);
         PeerFrame.AddChunk(_replica.FrameTo(_node), new(_offer.Shard, _offer.Stream, offset, buffer));
         ReadNext();

@@ -21,7 +21,7 @@ internal sealed class SnapshotTransfers(
     // A complete snapshot while Raft decides on it. Invariant: its generation and its index are above those in use.
     private (StorageEngine Engine, int Generation, LogPosition Position)? _received;
     private NodeId _receiverFrom;
-    private ulong _tooLarge; // The last stream that did not fit on the disk.
+    private ulong _lastOversizedStream; // The last stream that did not fit on the disk.
 
     // The entries after this index are retained until the tick _catchUpUntil, for followers that have just installed a
     // snapshot.
@@ -35,25 +35,26 @@ internal sealed class SnapshotTransfers(
     public bool IsIdle => _senders.Count == 0 && _catchUpUntil == 0 && _receiver is null && _received is null;
 
     /// <summary>
-    /// See <see cref="ShardLoop.MaySend"/>. The rate limit is ignored once the entries after the snapshot approach
+    /// See <see cref="ShardLoop.MaySendSnapshotChunk"/>. The rate limit is ignored once the entries after the snapshot approach
     /// their memory limit, because dropping them would restart the transfer.
     /// </summary>
     public bool MaySend(int bytes) =>
         (replica.LogBytes > loop.Config.ShardCatchUpLogBytes / 2 && loop.LogBytes > loop.Config.CatchUpLogBytes / 2)
-        || loop.MaySend(replica.Shard, bytes);
+        || loop.MaySendSnapshotChunk(replica.Shard, bytes);
 
     /// <summary>The snapshots that are being sent to new replicas.</summary>
-    public IEnumerable<SentCopy> Sent =>
-        _senders.Where(sender => IsNew(sender.To)).Select(static sender => sender.Progress);
+    public IEnumerable<SnapshotSendStatus> Outgoing =>
+        _senders.Where(sender => IsNewReplica(sender.To)).Select(static sender => sender.Progress);
 
     /// <summary>Counts a sent chunk towards the node's rebalancing traffic, if it is for a new replica.</summary>
     public void CountSent(ReplicaId to, int bytes)
     {
-        if (IsNew(to)) { loop.MovedBytes += bytes; }
+        if (IsNewReplica(to)) { loop.MovedBytes += bytes; }
     }
 
     // A voter that needs a snapshot is not new: it had the state, and has fallen behind.
-    private bool IsNew(ReplicaId member) => replica.Shard != ShardId.Cluster && raft.Membership.IsLearner(member);
+    private bool IsNewReplica(
+        ReplicaId member) => replica.Shard != ShardId.Cluster && raft.Membership.IsLearner(member);
 
     /// <summary>
     /// Starts the snapshots that Raft requests, or stops all of them if the replica can no longer send.
@@ -68,10 +69,10 @@ internal sealed class SnapshotTransfers(
             return;
         }
 
-        foreach (ReplicaId to in raft.SnapshotsWanted)
+        foreach (ReplicaId to in raft.ReplicasNeedingSnapshot)
         {
-            NodeId place = replica.PlaceOf(to);
-            if (place == NodeId.None || _senders.Exists(sender => sender.To == to)) { continue; }
+            NodeId node = replica.NodeOf(to);
+            if (node == NodeId.None || _senders.Exists(sender => sender.To == to)) { continue; }
 
             // A snapshot at index 0 would give the follower nothing, not even the membership.
             if (replica.Engine.Flushed.Index == LogIndex.Zero)
@@ -85,10 +86,10 @@ internal sealed class SnapshotTransfers(
                 checkpoint.Position.Index <= raft.Commit,
                 $"a snapshot at {checkpoint.Position} is ahead of the commit index {raft.Commit}");
             var offer = new SnapshotOffer(
-                replica.Shard, machineId, replica.Id, to, raft.Term, loop.NextStream(), checkpoint.Position,
+                replica.Shard, machineId, replica.Id, to, raft.Term, loop.NextUniqueId(), checkpoint.Position,
                 checkpoint.Files, checkpoint.Manifest);
             raft.SnapshotStarted(to, checkpoint.Position);
-            _senders.Add(new(replica, this, checkpoint, offer, place, DirectoryOf(replica.Generation)));
+            _senders.Add(new(replica, this, checkpoint, offer, node, DirectoryOf(replica.Generation)));
             loop.Report(
                 replica.Shard, "snapshot-started",
                 $"to={to} index={offer.Position.Index} bytes={offer.Files.Sum(file => file.Length)}");
@@ -100,7 +101,7 @@ internal sealed class SnapshotTransfers(
     /// receiving it or has just installed it, which would otherwise need another snapshot at once. This retention is
     /// bounded, because the log is in memory.
     /// </summary>
-    public LogIndex LastDroppable
+    public LogIndex MaxCompactableIndex
     {
         get
         {
@@ -142,11 +143,11 @@ internal sealed class SnapshotTransfers(
     }
 
     /// <summary>Handles a follower's progress report for a snapshot from this replica.</summary>
-    public void Progressed(in SnapshotProgress progress)
+    public void OnProgress(in SnapshotProgress progress)
     {
         ulong stream = progress.Stream;
         if (_senders.Find(sender => sender.Stream == stream) is { } sender &&
-            sender.Progressed(progress) is { } succeeded)
+            sender.OnProgress(progress) is { } succeeded)
         {
             // The follower may have rejected data that is corrupt on this node, and that no reader has noticed.
             if (!succeeded) { loop.Scrubber.ScrubNow(replica.Shard); }
@@ -164,9 +165,9 @@ internal sealed class SnapshotTransfers(
             _catchUpFrom = loop.Now < _catchUpUntil ? LogIndex.Min(_catchUpFrom, sent) : sent;
 
             // The longer the log is, the longer the follower takes.
-            long keptBytes = Math.Min(replica.LogBytes, loop.Config.CatchUpLogBytes);
-            long kept = keptBytes / Math.Max(1, loop.Config.LogRetainBytes);
-            _catchUpUntil = loop.Now + (Math.Max(10, kept) * loop.Config.Raft.ElectionTicks);
+            long backlogBytes = Math.Min(replica.LogBytes, loop.Config.CatchUpLogBytes);
+            long catchUpTimeouts = backlogBytes / Math.Max(1, loop.Config.LogRetainBytes);
+            _catchUpUntil = loop.Now + (Math.Max(10, catchUpTimeouts) * loop.Config.Raft.ElectionTicks);
         }
         else
         {
@@ -181,14 +182,14 @@ internal sealed class SnapshotTransfers(
     }
 
     /// <summary>Handles a leader's offer of a snapshot.</summary>
-    public void Offered(NodeId from, SnapshotOffer offer)
+    public void OnOffer(NodeId from, SnapshotOffer offer)
     {
         if (replica.IsTombstoned || offer.To != replica.Id || offer.Term < raft.Term) { return; }
         if (_receiver is { } receiver)
         {
             if (receiver.Offer.Stream == offer.Stream)
             {
-                receiver.OfferedAgain();
+                receiver.OnRepeatedOffer();
                 return;
             }
 
@@ -214,35 +215,35 @@ internal sealed class SnapshotTransfers(
     private bool HasRoomFor(SnapshotOffer offer)
     {
         long bytes = offer.Files.Sum(static file => file.Length);
-        if (loop.Config.Placement?.Space?.Invoke() is not (var total, >= 0 and var free)) { return true; }
+        if (loop.Config.Placement?.DiskSpace?.Invoke() is not (var total, >= 0 and var free)) { return true; }
 
         // A standby member keeps a reserve of free space, because no quorum needs its replica.
-        if (replica.Gate.IsOn && replica.Shard != ShardId.Cluster)
+        if (replica.Gate.IsEnabled && replica.Shard != ShardId.Cluster)
         {
             free = Math.Max(0, free - Math.Min(ReserveBytes, total / 10));
         }
 
         if (bytes <= free) { return true; }
-        if (_tooLarge != offer.Stream)
+        if (_lastOversizedStream != offer.Stream)
         {
             loop.Report(
                 replica.Shard, "snapshot-refused",
                 $"reason=\"{bytes} bytes do not fit on the disk, which has {free} left\"");
         }
 
-        _tooLarge = offer.Stream;
+        _lastOversizedStream = offer.Stream;
         return false;
     }
 
     /// <summary>Passes a chunk to the receiver of its stream.</summary>
-    public void ChunkReceived(in SnapshotChunk chunk)
+    public void OnChunk(in SnapshotChunk chunk)
     {
         if (replica.Buggify("lose-piece") || replica.Gate.LacksSpace) { return; }
-        if (_receiver is { } receiver && receiver.Offer.Stream == chunk.Stream) { receiver.Received(chunk); }
+        if (_receiver is { } receiver && receiver.Offer.Stream == chunk.Stream) { receiver.OnChunk(chunk); }
     }
 
     /// <summary>Passes a complete and verified snapshot to Raft, and reports the result to the leader.</summary>
-    public void Received(SnapshotReceiver receiver)
+    public void OnReceiveCompleted(SnapshotReceiver receiver)
     {
         Invariant.Holds(receiver == _receiver, $"the abandoned generation {receiver.Generation} is complete");
         _receiver = null;
@@ -252,7 +253,7 @@ internal sealed class SnapshotTransfers(
         {
             StorageEngine engine =
                 StorageEngine.Open(loop.Files, DirectoryOf(generation), loop.Config.Engine, keys, loop.Cache);
-            Membership membership = MembershipIn(engine);
+            Membership membership = ReadMembership(engine);
             Invariant.Holds(
                 engine.Flushed == offer.Position, $"files stand at {engine.Flushed}, offered {offer.Position}");
             _received = (engine, generation, offer.Position);
@@ -276,7 +277,7 @@ internal sealed class SnapshotTransfers(
     }
 
     /// <summary>Abandons a snapshot after a disk error or corrupt data. The leader tries again later.</summary>
-    public void Failed(SnapshotReceiver receiver, Exception failure)
+    public void OnReceiveFailed(SnapshotReceiver receiver, Exception failure)
     {
         loop.Report(replica.Shard, "snapshot-refused", $"reason=\"{failure.Message}\"");
         PeerFrame.AddProgress(
@@ -285,7 +286,7 @@ internal sealed class SnapshotTransfers(
         receiver.Abandon();
     }
 
-    private Membership MembershipIn(StorageEngine engine) =>
+    private Membership ReadMembership(StorageEngine engine) =>
         engine.TryGet(HostRecords.MembershipKey, out ReadOnlySpan<byte> record) &&
         HostRecords.TryReadMembership(record, out Membership? membership, new()) && membership is not null
             ? membership

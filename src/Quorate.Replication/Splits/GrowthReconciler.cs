@@ -11,72 +11,86 @@ namespace Quorate.Replication;
 internal sealed class GrowthReconciler(NodeCore node)
 {
     private readonly List<ShardId> _converting = [];
-    private readonly HashSet<ShardId> _asking = [];
+    private readonly HashSet<ShardId> _proposalsInFlight = [];
     private readonly Dictionary<ShardId, long> _reclaimingSince = [];
-    private ShardMap? _seen;
+    private ShardMap? _lastMap;
     private Keyspace[] _growing = [];
 
     /// <summary>Continues the conversions, and advances the growing keyspaces once per heartbeat interval.</summary>
     public void Tick()
     {
         if (node.IsStopping || node.Level < FeatureLevel.KeyspaceGrowth) { return; }
-        foreach (ShardId shard in _converting) { node.SendTo(shard, static first => first.Splits.ConvertRows()); }
-        if (node.Now % node.Config.Raft.HeartbeatTicks != 0) { return; }
-        if (!ReferenceEquals(_seen, node.Map))
+        foreach (ShardId shard in _converting)
         {
-            _seen = node.Map;
-            _growing = [.. node.Keyspaces.All.Where(one => one.WantedShards > 0 || NeedsAllMembers(one))];
+            node.RunOnReplica(shard, static firstReplica => firstReplica.Splits.ConvertRows());
         }
 
-        if (_growing.Length + _converting.Count > 0) { node.Control(Advance); }
+        if (node.Now % node.Config.Raft.HeartbeatTicks != 0) { return; }
+        if (!ReferenceEquals(_lastMap, node.Map))
+        {
+            _lastMap = node.Map;
+            _growing = [.. node.Keyspaces.All.Where(
+                candidate => candidate.TargetShardCount > 0 || NeedsAllMembers(candidate))];
+        }
+
+        if (_growing.Length + _converting.Count > 0) { node.RunInControlTurn(Advance); }
     }
 
     // True if the first shard of a sharded keyspace has yet to be placed on all members. Until the first split has
     // shrunk it, it keeps the replication factor of the unsharded keyspace.
     private bool NeedsAllMembers(Keyspace keyspace) =>
-        keyspace.DataRole.HasSlots && node.Map.Placements?.Find(keyspace.Shard) is { Copies: > 0 };
+        keyspace.DataRole.HasSlots && node.Map.Placements?.Find(keyspace.Shard) is { ReplicationFactor: > 0 };
 
     private void Advance()
     {
         _converting.Clear();
         if (node.Map.Placements is not { } table) { return; }
-        foreach (Keyspace keyspace in _growing.Where(static one => one.Splitting is null))
+        foreach (Keyspace keyspace in _growing.Where(static candidate => candidate.ActiveSplit is null))
         {
             ShardId shard = keyspace.Shard;
-            if (node.Find(shard) is not { Role: Role.Leader, IsHalted: false, IsUnfinished: false } first) { continue; }
-            var machine = (ISplitMachine)first.Machine;
-            if (NextStep(keyspace, first, machine, table) is not { } step || !_asking.Add(shard)) { continue; }
-            var growth = new PlacementChange.Growth(shard, step, machine.ConvertedPercent, node.GivenUpMembers.Count);
-            node.ChangeMap(HostCommand.Growth(growth), _ => _asking.Remove(shard));
+            if (node.Find(shard) is not { Role: Role.Leader, IsHalted: false, IsEntryPartlyApplied: false } firstReplica)
+            {
+                continue;
+            }
+
+            var machine = (ISplitMachine)firstReplica.Machine;
+            if (NextStep(keyspace, firstReplica, machine, table) is not { } step || !_proposalsInFlight.Add(shard))
+            {
+                continue;
+            }
+
+            var growth = new PlacementChange.Growth(shard, step, machine.ConvertedPercent, node.LostMembers.Count);
+            node.ProposeMapChange(HostCommand.Growth(growth), _ => _proposalsInFlight.Remove(shard));
         }
     }
 
-    private GrowthStep? NextStep(Keyspace keyspace, Replica first, ISplitMachine machine, PlacementTable table)
+    private GrowthStep? NextStep(Keyspace keyspace, Replica firstReplica, ISplitMachine machine, PlacementTable table)
     {
-        if (NeedsAllMembers(keyspace)) { return HasShrunk(first) ? GrowthStep.PlaceEverywhere : null; }
-        if (keyspace.Shards.Count() >= keyspace.WantedShards) { return GrowthStep.Advance; }
-        if (first.Splits.IsIndivisible) { return GrowthStep.Abandon; }
-        bool mayContinue = node.Placements() is not { } report || GrowthRules.Obstacle(report, keyspace) is null;
-        if (keyspace.DataRole.IsWhole)
+        if (NeedsAllMembers(keyspace)) { return IsReclaimFinished(firstReplica) ? GrowthStep.PlaceEverywhere : null; }
+        if (keyspace.Shards.Count() >= keyspace.TargetShardCount) { return GrowthStep.Advance; }
+        if (firstReplica.Splits.IsIndivisible) { return GrowthStep.Abandon; }
+        bool mayContinue =
+            node.GetPlacementReport() is not { } report || GrowthRules.BlockingReason(report, keyspace) is null;
+        if (keyspace.DataRole.IsOnlyDataShard)
         {
             // Load reports are too stale for a small quota, so the size is measured here.
-            mayContinue &= !GrowthRules.IsNearQuota(keyspace, first.MeasureSize());
-            if (mayContinue && machine.ConvertedPercent < 100) { _converting.Add(first.Shard); }
+            mayContinue &= !GrowthRules.IsNearQuota(keyspace, firstReplica.MeasureSize());
+            if (mayContinue && machine.ConvertedPercent < 100) { _converting.Add(firstReplica.Shard); }
             if (machine.ConvertedPercent != keyspace.ConvertedPercent) { return GrowthStep.Progress; }
             if (machine.ConvertedPercent < 100) { return null; }
         }
 
-        return mayContinue && GrowthRules.IsSettled(table, keyspace) ? GrowthStep.Advance : null;
+        return mayContinue && GrowthRules.HasNoMoves(table, keyspace) ? GrowthStep.Advance : null;
     }
 
     // A new replica receives the leader's files, so those should first be compacted to drop the rows that moved to the
     // new shard. Under heavy load that may never finish, so the wait has a limit. Most of the space is freed at the
     // start.
-    private bool HasShrunk(Replica first)
+    private bool IsReclaimFinished(Replica firstReplica)
     {
-        if (first.Splits.IsOpen) { return false; }
-        if (_reclaimingSince.TryAdd(first.Shard, node.Now)) { first.Reclaim(); }
-        return !first.Engine.IsReclaiming
-            || node.Now - _reclaimingSince[first.Shard] > node.Config.Placement?.RestTicks;
+        if (firstReplica.Splits.RetainsChildRows) { return false; }
+        if (_reclaimingSince.TryAdd(firstReplica.Shard, node.Now)) { firstReplica.Reclaim(); }
+        return !firstReplica.Engine.IsFullCompactionActive
+            || node.Now - _reclaimingSince[firstReplica.Shard] > node.Config.Placement?.CooldownTicks;
     }
 }

@@ -17,33 +17,33 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
 
     // The last decision, or null. Invariant: it equals the record in the store. Another split replaces it only if that
     // has a higher child id, and never before this one is trimmed or rejected.
-    private ShardSplit? _last;
+    private ShardSplit? _lastDecision;
 
     // The tick since which only prepared transactions have delayed the split into that child. It is not replicated, so
     // it may affect only what a leader proposes.
     private (ShardId Child, long Tick) _readySince;
 
     // The tick before which this leader proposes no further step of the conversion to a sharded keyspace.
-    private long _convertAt;
+    private long _nextConversionTick;
 
     // The tick at which the state machine last reported that it cannot be split; null if it can.
-    private long? _indivisibleAt;
+    private long? _foundIndivisibleTick;
 
     /// <summary>The child of the last split that was made or rejected.</summary>
-    public ShardId LastChild => _last?.Child ?? default;
+    public ShardId LastChild => _lastDecision?.Child ?? default;
 
     /// <summary>True while the store keeps the rows of a child.</summary>
-    public bool IsOpen => _last is { IsOpen: true };
+    public bool RetainsChildRows => _lastDecision is { RetainsChildRows: true };
 
     /// <summary>
     /// True while the parent's membership must not change, because no replica of the child is known to have its rows
     /// yet. A quorum could otherwise leave with those rows. This lasts only until the child has a leader.
     /// </summary>
-    public bool PinsMembers => _last is { IsOpen: true } split
-        && loop.Keyspaces.Find(replica.Shard)?.SplitInto(split.Child) is { Stage: SplitStage.Begun };
+    public bool BlocksMembershipChanges => _lastDecision is { RetainsChildRows: true } split
+        && loop.Keyspaces.Find(replica.Shard)?.SplitThatCreated(split.Child) is { Stage: SplitStage.Begun };
 
     /// <summary>True if a recent step found that the state machine cannot be split. This is not replicated.</summary>
-    public bool IsIndivisible => loop.Now - _indivisibleAt <= loop.Config.Raft.ElectionTicks;
+    public bool IsIndivisible => loop.Now - _foundIndivisibleTick <= loop.Config.Raft.ElectionTicks;
 
     private StorageEngine Engine => replica.Engine;
 
@@ -53,7 +53,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         machine.Transactions?.Counts is { Prepared: > 0 } counts && (counts.IsDraining || counts.Stale > 0);
 
     /// <summary>Reads the last decision from the store.</summary>
-    public void Load() => _last = ShardSplit.Read(Engine);
+    public void Load() => _lastDecision = ShardSplit.Read(Engine);
 
     /// <summary>
     /// True if the slots from the map are still this shard's, and nothing shows that a split would fail.
@@ -64,12 +64,12 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         if (replica.IsHalted) { return false; }
         if (machine is not ISplitMachine) { return false; }
         if (replica.Transactions.Stale != 0) { return false; }
-        if (_last is null or { State: SplitState.Refused }) { return true; }
-        return !_last.IsOpen && _last.Slot > slots.Last;
+        if (_lastDecision is null or { State: SplitState.Refused }) { return true; }
+        return !_lastDecision.RetainsChildRows && _lastDecision.FirstSlot > slots.Last;
     }
 
     /// <summary>True if the replica has made the split, and still has the child's half.</summary>
-    public bool HasSplitOff(ShardId child) => OpenSplitInto(child) is not null;
+    public bool HasSplitOff(ShardId child) => UntrimmedSplitInto(child) is not null;
 
     /// <summary>
     /// True if this replica still has the child's rows: it has not applied the split yet, or has not trimmed them. Any
@@ -78,27 +78,27 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     public bool HasRowsOf(ShardId child) => LastChild.Value < child.Value || HasSplitOff(child);
 
     /// <summary>True if the replica can supply the child's half, now or once it has reached the split.</summary>
-    public bool CanSupplyRowsOf(ShardId child) => !replica.KnowsNoMembers && !replica.IsHalted && HasRowsOf(child);
+    public bool CanSupplyRowsOf(ShardId child) => !replica.IsUninitialized && !replica.IsHalted && HasRowsOf(child);
 
     /// <summary>True if the flushed files have all the data with which a replica of the child starts.</summary>
     public bool HasFlushedRowsOf(ShardId child) =>
-        OpenSplitInto(child) is { } split && Engine.Flushed.Index >= split.At.Index
+        UntrimmedSplitInto(child) is { } split && Engine.Flushed.Index >= split.Position.Index
         && replica is { IsBlank: false, IsHalted: false, IsTombstoned: false };
 
     /// <summary>Opens the initial state of the child's replica on this node; null if it is not flushed yet.</summary>
     public SplitChildState? OpenChildState(ShardId child) =>
         HasFlushedRowsOf(child)
-            ? new(_last!, Engine.OpenCheckpoint(), Engine.OpenReadView(), replica.AppliedLevel)
+            ? new(_lastDecision!, Engine.OpenCheckpoint(), Engine.OpenReadView(), replica.AppliedLevel)
             : null;
 
     /// <summary>
     /// Tells the node to create the child's replica if its rows are flushed, or else requests that flush.
     /// </summary>
-    public void OfferChildState()
+    public void CreateChildWhenFlushed()
     {
-        if (_last is not { IsOpen: true } split) { return; }
-        if (HasFlushedRowsOf(split.Child)) { loop.Reconsider(split.Child); }
-        else if (Engine.Flushed.Index < split.At.Index) { replica.RequestFlush(); }
+        if (_lastDecision is not { RetainsChildRows: true } split) { return; }
+        if (HasFlushedRowsOf(split.Child)) { loop.RequestReconcile(split.Child); }
+        else if (Engine.Flushed.Index < split.Position.Index) { replica.RequestFlush(); }
     }
 
     /// <summary>
@@ -106,21 +106,21 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     /// and a later call finds its outcome in the state.
     /// </summary>
     /// <returns>The stage to report to the map, or null.</returns>
-    public SplitStage? Advance(GroupSplit wanted)
+    public SplitStage? Advance(GroupSplit requested)
     {
         if (replica.Role != Role.Leader) { return null; }
         if (replica.IsHalted) { return null; }
         if (machine is not ISplitMachine splitter) { return null; }
-        (ShardId child, int slot) = (wanted.Child.Shard, wanted.Child.Slots.First);
-        if (_last?.Child == child)
+        (ShardId child, int slot) = (requested.Child.Shard, requested.Child.Slots.First);
+        if (_lastDecision?.Child == child)
         {
-            if (_last.State == SplitState.Refused) { return SplitStage.Refused; }
-            if (_last.State == SplitState.Trimmed) { return SplitStage.Done; }
-            if (wanted.Stage >= SplitStage.Held) { Propose(SplitStepKind.Trim, wanted.Voters); }
+            if (_lastDecision.State == SplitState.Refused) { return SplitStage.Refused; }
+            if (_lastDecision.State == SplitState.Trimmed) { return SplitStage.Done; }
+            if (requested.Stage >= SplitStage.Held) { Propose(SplitStepKind.Trim, requested.Voters); }
             return null;
         }
 
-        if (!NeedsDecision(wanted)) { return null; }
+        if (!NeedsDecision(requested)) { return null; }
         if (splitter.ConvertedPercent < 100)
         {
             ConvertRows(); // A recovery from quorum loss has cut the log in the middle of the conversion.
@@ -129,18 +129,18 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
 
         if (!splitter.IsPreparing(slot))
         {
-            Propose(SplitStepKind.Prepare, VotersFor(wanted));
+            Propose(SplitStepKind.Prepare, VotersFor(requested));
             return null;
         }
 
-        if (!splitter.CanSplit(slot)) { return null; }
+        if (!splitter.IsReadyToSplit(slot)) { return null; }
         if (!replica.CanChangeMembers) { return null; }
         if (_readySince.Child != child) { _readySince = (child, loop.Now); }
-        if (IsOverdue(wanted)) { Propose(SplitStepKind.Split, []); } // A split without voters is rejected.
-        else if (!AwaitsTransactions) { Propose(SplitStepKind.Split, VotersFor(wanted)); }
+        if (IsOverdue(requested)) { Propose(SplitStepKind.Split, []); } // A split without voters is rejected.
+        else if (!AwaitsTransactions) { Propose(SplitStepKind.Split, VotersFor(requested)); }
         return null;
 
-        void Propose(SplitStepKind kind, ImmutableArray<ReplicaPlace> voters) => replica.ProposeStep(
+        void Propose(SplitStepKind kind, ImmutableArray<ReplicaLocation> voters) => replica.ProposeStep(
             HostCommand.Split(new(kind, child, slot, [.. voters.Select(static voter => voter.Node)])));
     }
 
@@ -150,10 +150,10 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     /// </summary>
     public void ConvertRows()
     {
-        if (replica.Role != Role.Leader || replica.IsHalted || loop.Now < _convertAt) { return; }
+        if (replica.Role != Role.Leader || replica.IsHalted || loop.Now < _nextConversionTick) { return; }
         if (loop.View.DiskNearlyFull || loop.View.Space == SpaceLevel.Scarce) { return; }
         if (machine is not ISplitMachine { ConvertedPercent: < 100 }) { return; }
-        _convertAt = loop.Now + (replica.Pressure >= BusyPressure ? loop.Config.Raft.HeartbeatTicks : 1);
+        _nextConversionTick = loop.Now + (replica.Pressure >= BusyPressure ? loop.Config.Raft.HeartbeatTicks : 1);
         replica.ProposeStep(HostCommand.ConvertRows());
     }
 
@@ -161,7 +161,8 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     public void Apply(ReadOnlySpan<byte> command, LogIndex index, int level)
     {
         if (machine is not ISplitMachine splitter) { return; }
-        var entry = new CommittedCommand(index, replica.Applying.Stamp, command, clock.Applied, replica.Members.Voters)
+        var entry = new CommittedCommand(
+            index, replica.CurrentEntry.Stamp, command, clock.Applied, replica.Members.Voters)
         {
             Level = level,
         };
@@ -176,59 +177,63 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
             case SplitStepKind.Split when CanDecide(step.Child):
                 ApplySplit(step, splitter, entry);
                 break;
-            case SplitStepKind.Trim when OpenSplitInto(step.Child) is { } open:
-                Trim(open, splitter);
+            case SplitStepKind.Trim when UntrimmedSplitInto(step.Child) is { } untrimmed:
+                Trim(untrimmed, splitter);
                 break;
             default: break; // The step was applied before.
         }
     }
 
-    private ShardSplit? OpenSplitInto(ShardId child) =>
-        _last is { IsOpen: true } split && split.Child == child ? split : null;
+    private ShardSplit? UntrimmedSplitInto(ShardId child) =>
+        _lastDecision is { RetainsChildRows: true } split && split.Child == child ? split : null;
 
-    private bool CanDecide(ShardId child) => _last is null || (!_last.IsOpen && _last.Child.Value < child.Value);
+    private bool CanDecide(ShardId child) =>
+        _lastDecision is null || (!_lastDecision.RetainsChildRows && _lastDecision.Child.Value < child.Value);
 
-    private bool NeedsDecision(GroupSplit wanted)
+    private bool NeedsDecision(GroupSplit requested)
     {
-        if (LastChild.Value > wanted.Child.Shard.Value) { return false; } // This node's map is out of date.
-        if (wanted.Stage == SplitStage.Begun) { return true; }
+        if (LastChild.Value > requested.Child.Shard.Value) { return false; } // This node's map is out of date.
+        if (requested.Stage == SplitStage.Begun) { return true; }
 
         // A recovery from quorum loss has cut the log before the split. The map already assumes the split, so it is
         // repeated.
-        return replica.CanChangeMembers && !loop.View.GivenUp.Members.IsEmpty;
+        return replica.CanChangeMembers && !loop.View.LostMembers.Members.IsEmpty;
     }
 
-    private ImmutableArray<ReplicaPlace> VotersFor(GroupSplit wanted) =>
-        wanted.Stage == SplitStage.Begun ? wanted.Voters : replica.Members.Voters;
+    private ImmutableArray<ReplicaLocation> VotersFor(GroupSplit requested) =>
+        requested.Stage == SplitStage.Begun ? requested.Voters : replica.Members.Voters;
 
     // A keyspace has one split at a time, so a transaction that is stuck here would keep its other shards from growing.
-    private bool IsOverdue(GroupSplit wanted) => wanted.Stage == SplitStage.Begun
+    private bool IsOverdue(GroupSplit requested) => requested.Stage == SplitStage.Begun
         && machine.Transactions is { Counts.Prepared: > 0 }
-        && loop.Now - _readySince.Tick > loop.Config.Placement?.RestTicks
+        && loop.Now - _readySince.Tick > loop.Config.Placement?.CooldownTicks
         && loop.Level >= FeatureLevel.AutomaticSplits
-        && loop.Keyspaces.Find(replica.Shard) is { AutoSplit.IsOn: true };
+        && loop.Keyspaces.Find(replica.Shard) is { AutoSplit.IsEnabled: true };
 
     private bool MaySplit(ISplitMachine splitter)
     {
-        _indivisibleAt = splitter.MaySplit(Engine) ? null : loop.Now;
-        return _indivisibleAt is null;
+        _foundIndivisibleTick = splitter.IsSplittable(Engine) ? null : loop.Now;
+        return _foundIndivisibleTick is null;
     }
 
     private void ApplyConversion(ISplitMachine splitter, in CommittedCommand entry)
     {
         if (entry.Level < FeatureLevel.KeyspaceGrowth) { return; }
-        machine.Finish(Engine);
+        machine.FlushBufferedWrites(Engine);
         if (splitter.ConvertedPercent == 100 || !MaySplit(splitter)) { return; }
         splitter.ConvertRows(entry, Engine);
-        machine.Finish(Engine);
+        machine.FlushBufferedWrites(Engine);
     }
 
     private void ApplySplit(SplitStep step, ISplitMachine splitter, in CommittedCommand entry)
     {
-        if (!splitter.CanSplit(step.Slot)) { return; }
+        if (!splitter.IsReadyToSplit(step.Slot)) { return; }
         bool isAbandoned = step.Nodes.IsEmpty && entry.Level >= FeatureLevel.AutomaticSplits;
         if (isAbandoned) { Decide(step, splitter, entry); }
-        else if (machine.Transactions is { Counts.Prepared: > 0 } parts) { parts.BeginDrain(clock.Applied, Engine); }
+        else if (machine.Transactions is { Counts.Prepared: > 0 } transactions)
+        {
+            transactions.BeginDrain(clock.Applied, Engine);
+        }
         else { Decide(step, splitter, entry); }
     }
 
@@ -241,28 +246,28 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         machine.Transactions?.EndDrain(Engine);
         if (isPossible) { Split(step.Slot, splitter, entry); }
         SplitState state = isPossible ? SplitState.Done : SplitState.Refused;
-        (Term term, HybridTime stamp) = replica.Applying;
+        (Term term, HybridTime stamp) = replica.CurrentEntry;
         Store(new(state, step.Child, step.Slot, new(entry.Index, term), stamp, clock.Applied));
     }
 
     private void Split(int slot, ISplitMachine splitter, in CommittedCommand entry)
     {
         Probes.Split.Hit();
-        machine.Finish(Engine);
+        machine.FlushBufferedWrites(Engine);
         foreach ((byte[] key, byte[] value) in splitter.Split(slot, entry, Engine))
         {
             Engine.Put([.. HostRecords.SplitKey, .. key], value);
         }
 
         machine.Open(Engine);
-        replica.ResetForgotten();
+        replica.ResetObsoleteCount();
         replica.FlushAfterSlice();
     }
 
     private void Trim(ShardSplit split, ISplitMachine splitter)
     {
         Engine.DeleteRange(HostRecords.SplitKey, HostRecords.SplitUpper);
-        Engine.DeleteRange(splitter.RowsOf(split.Slot).Span, splitter.RowsOf(SlotRange.Count).Span);
+        Engine.DeleteRange(splitter.SlotStartKey(split.FirstSlot).Span, splitter.SlotStartKey(SlotRange.Count).Span);
         Store(split with { State = SplitState.Trimmed });
         loop.Reclaim(split.Child); // Compact the child, whose files and snapshots still contain the parent's rows.
     }
@@ -270,12 +275,14 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     private void Store(ShardSplit split)
     {
         Invariant.Holds(
-            _last is null || (_last.IsOpen ? split.Child == _last.Child : split.Child.Value > _last.Child.Value),
-            $"the split into {split.Child} replaces {_last}");
-        _last = split;
+            _lastDecision is null || (_lastDecision.RetainsChildRows
+                ? split.Child == _lastDecision.Child
+                : split.Child.Value > _lastDecision.Child.Value),
+            $"the split into {split.Child} replaces {_lastDecision}");
+        _lastDecision = split;
         split.Write(Engine);
         string state = split.State.ToString().ToLowerInvariant();
-        string detail = $"child={split.Child.Value} slot={split.Slot} index={split.At.Index} state={state}";
+        string detail = $"child={split.Child.Value} slot={split.FirstSlot} index={split.Position.Index} state={state}";
         loop.Report(replica.Shard, "shard-split", detail);
     }
 }

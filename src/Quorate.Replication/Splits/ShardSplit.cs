@@ -9,16 +9,16 @@ namespace Quorate.Replication;
 /// </summary>
 /// <param name="State">The outcome.</param>
 /// <param name="Child">The new shard. Later splits have greater shard ids.</param>
-/// <param name="Slot">The first of the hash slots that move to the new shard.</param>
-/// <param name="At">The position of the split's entry. The new shard's log begins after it.</param>
+/// <param name="FirstSlot">The first of the hash slots that move to the new shard.</param>
+/// <param name="Position">The position of the split's entry. The new shard's log begins after it.</param>
 /// <param name="Stamp">The timestamp of that entry.</param>
 /// <param name="Clock">The shard's clock at that entry, at which the new shard's clock starts on every node.</param>
-internal sealed record ShardSplit(SplitState State, ShardId Child, int Slot, LogPosition At, HybridTime Stamp, long Clock)
+internal sealed record ShardSplit(SplitState State, ShardId Child, int FirstSlot, LogPosition Position, HybridTime Stamp, long Clock)
 {
     private const byte Format = 1;
 
     /// <summary>True while replicas of the new shard may still have to be created from the parent's files.</summary>
-    public bool IsOpen => State == SplitState.Done;
+    public bool RetainsChildRows => State == SplitState.Done;
 
     /// <summary>Reads the decision from the store; null if there has been none.</summary>
     public static ShardSplit? Read(IStoreReader store)
@@ -39,9 +39,9 @@ internal sealed record ShardSplit(SplitState State, ShardId Child, int Slot, Log
         record.U8(Format);
         record.U8((byte)State);
         record.VarUInt(Child.Value);
-        record.VarUInt((ulong)Slot);
-        record.VarUInt(At.Index.Value);
-        record.VarUInt(At.Term.Value);
+        record.VarUInt((ulong)FirstSlot);
+        record.VarUInt(Position.Index.Value);
+        record.VarUInt(Position.Term.Value);
         record.U64(Stamp.Value);
         record.VarUInt((ulong)Clock);
         store.Put(HostRecords.SplitKey, record.Written);

@@ -9,23 +9,24 @@ namespace Quorate.Replication;
 /// background job writes the files. See Splits.md.
 /// </summary>
 /// <param name="split">The parent's decision.</param>
-/// <param name="files">The parent's files, as of the split's entry or a later one.</param>
+/// <param name="checkpoint">The parent's files, as of the split's entry or a later one.</param>
 /// <param name="view">A view of the parent, from which the records that belong to no slot are copied.</param>
 /// <param name="level">The highest feature level that the parent has applied.</param>
-internal sealed class SplitChildState(ShardSplit split, EngineCheckpoint files, IReadView view, int level) : IDisposable
+internal sealed class SplitChildState(ShardSplit split, EngineCheckpoint checkpoint, IReadView view, int level)
+    : IDisposable
 {
-    private static byte[] KeptEpochKey => [.. HostRecords.SplitKey, .. HistoryEpoch.Key];
+    private static byte[] SavedEpochKey => [.. HostRecords.SplitKey, .. HistoryEpoch.Key];
 
     /// <summary>
     /// Saves the parent's <see cref="HistoryEpoch"/> (which keeps ids unique after entries were lost) before a recovery
     /// begins a new one, so that all replicas of the child start with the same epoch whenever they are created. An
     /// empty record stands for the first epoch.
     /// </summary>
-    public static void KeepEpoch(IStoreWriter store)
+    public static void SaveEpoch(IStoreWriter store)
     {
-        if (store.TryGet(KeptEpochKey, out _)) { return; }
+        if (store.TryGet(SavedEpochKey, out _)) { return; }
         byte[] record = store.TryGet(HistoryEpoch.Key, out ReadOnlySpan<byte> value) ? value.ToArray() : [];
-        store.Put(KeptEpochKey, record);
+        store.Put(SavedEpochKey, record);
     }
 
     /// <summary>
@@ -39,19 +40,20 @@ internal sealed class SplitChildState(ShardSplit split, EngineCheckpoint files, 
     public void Write(IFileSystem disk, NodeConfig config, ShardDescriptor descriptor)
     {
         IStateMachine machine = config.Machines(descriptor.Shard, descriptor.Machine)!;
-        var slots = (ISplitMachine)machine;
-        string shard = ReplicaStore.DirectoryOf(descriptor.Shard);
+        var splitter = (ISplitMachine)machine;
+        string shardDirectory = ReplicaStore.DirectoryOf(descriptor.Shard);
 
         // Removes a failed attempt as a whole, because its descriptor must not outlive its files.
         ReplicaStore.DeleteShard(disk, descriptor.Shard);
-        string directory = ReplicaStore.Generation(shard, 1);
-        files.LinkTo(directory, slots.RowsOf(split.Slot).Span, slots.RowsOf(SlotRange.Count).Span, split.At);
-        using StorageEngine engine = StorageEngine.Open(disk, directory, config.Engine, DataDirectorySeed.KeysOf(machine));
+        string directory = ReplicaStore.Generation(shardDirectory, 1);
+        checkpoint.LinkTo(directory, splitter.SlotStartKey(split.FirstSlot).Span,
+            splitter.SlotStartKey(SlotRange.Count).Span, split.Position);
+        using StorageEngine engine = StorageEngine.Open(disk, directory, config.Engine, DataDirectorySeed.EngineKeysOf(machine));
         DataDirectorySeed.PutMembership(engine, descriptor.Voters);
-        engine.Put(HostRecords.AppliedKey(split.At.Index, stackalloc byte[16]), AppliedRecord.OfClock(split.Clock, split.Stamp));
-        var highest = new ByteWriter(16);
-        highest.VarUInt((ulong)level);
-        engine.Put(HostRecords.LevelKey, highest.Written);
+        engine.Put(HostRecords.AppliedKey(split.Position.Index, stackalloc byte[16]), AppliedRecord.EncodeEmpty(split.Clock, split.Stamp));
+        var levelRecord = new ByteWriter(16);
+        levelRecord.VarUInt((ulong)level);
+        engine.Put(HostRecords.LevelKey, levelRecord.Written);
         RestoreState.Read(view)?.Write(engine);
         if (HistoryEpoch.Read(view) is { IsFirst: false } epoch) { epoch.Write(engine); }
         using (ICursor rows = view.OpenCursor(HostRecords.SplitKey, HostRecords.SplitUpper))
@@ -62,15 +64,19 @@ internal sealed class SplitChildState(ShardSplit split, EngineCheckpoint files, 
             }
         }
 
-        if (view.TryGet(KeptEpochKey, out ReadOnlySpan<byte> kept) && kept.IsEmpty) { engine.Delete(HistoryEpoch.Key); }
-        DataDirectorySeed.Flush(engine, split.At, merges: false);
-        Invariant.Holds(engine.Flushed == split.At && engine.UnflushedBytes == 0, $"{descriptor.Shard} begins at {engine.Flushed}, split at {split.At}");
+        if (view.TryGet(SavedEpochKey, out ReadOnlySpan<byte> savedEpoch) && savedEpoch.IsEmpty)
+        {
+            engine.Delete(HistoryEpoch.Key);
+        }
+
+        DataDirectorySeed.Flush(engine, split.Position, runsCompactions: false);
+        Invariant.Holds(engine.Flushed == split.Position && engine.UnflushedBytes == 0, $"{descriptor.Shard} begins at {engine.Flushed}, split at {split.Position}");
     }
 
     /// <summary>Releases the parent's files. It must be called on the loop.</summary>
     public void Dispose()
     {
         view.Dispose();
-        files.Dispose();
+        checkpoint.Dispose();
     }
 }

@@ -15,29 +15,29 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class SplitReconciler(NodeCore node)
 {
-    private ShardMap? _seen;
+    private ShardMap? _lastMap;
     private ImmutableArray<GroupSplit> _splits = []; // The splits in progress, usually none.
-    private int _waited; // The heartbeat intervals for which a local new shard has had no leader.
+    private int _leaderlessIntervals; // The heartbeat intervals for which a local new shard has had no leader.
     private bool _isReporting;
 
     /// <summary>Advances the splits once per heartbeat interval.</summary>
     public void Tick()
     {
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping) { return; }
-        if (!ReferenceEquals(_seen, node.Map))
+        if (!ReferenceEquals(_lastMap, node.Map))
         {
-            _seen = node.Map;
+            _lastMap = node.Map;
             _splits = [.. node.Keyspaces.All.SelectMany(static keyspace => keyspace.Splits).Where(IsUnfinished)];
         }
 
-        if (_splits.IsEmpty) { _waited = 0; }
-        else { node.Control(Advance); }
+        if (_splits.IsEmpty) { _leaderlessIntervals = 0; }
+        else { node.RunInControlTurn(Advance); }
     }
 
     // After a takeover by the standby region, the map may show a split as finished that the parent has yet to apply.
     // The map keeps the voters of a finished split only in a cluster with standby members.
     private bool IsUnfinished(GroupSplit split) => split.Stage != SplitStage.Done
-        || (!split.Voters.IsEmpty && !node.GivenUpMembers.IsEmpty
+        || (!split.Voters.IsEmpty && !node.LostMembers.IsEmpty
             && node.Peek(split.Parent)?.Splits.HasRowsOf(split.Child.Shard) == true);
 
     // After a forced recovery, the parent repeats lost splits in their original order. It does not delete the moved
@@ -45,25 +45,25 @@ internal sealed class SplitReconciler(NodeCore node)
     private bool MayContinue(Replica parent, GroupSplit split) =>
         !_splits.Any(earlier => earlier.Parent == split.Parent && earlier.Child.Shard.Value < split.Child.Shard.Value
             && parent.Splits.HasRowsOf(earlier.Child.Shard))
-        && (split.Stage < SplitStage.Held || split.Voters.IsEmpty || node.GivenUpMembers.IsEmpty
+        && (split.Stage < SplitStage.Held || split.Voters.IsEmpty || node.LostMembers.IsEmpty
             || !parent.Splits.HasSplitOff(split.Child.Shard) || HasData(split.Child.Shard));
 
     // After a forced recovery, the map may be behind the parent, and then ignores a report of Done. A member sends one
     // report at a time, so repeating that one would starve the child's reports.
     private bool IsAheadOfMap(GroupSplit split, SplitStage reached) =>
-        reached == SplitStage.Done && split.Stage < SplitStage.Held && !node.GivenUpMembers.IsEmpty
+        reached == SplitStage.Done && split.Stage < SplitStage.Held && !node.LostMembers.IsEmpty
         && node.Find(split.Child.Shard)?.Role == Role.Leader;
 
     private bool HasData(ShardId shard) => node.Find(shard) is { } replica
-        ? !replica.KnowsNoMembers
-        : !node.Map.Wants(node.Config.Node, shard);
+        ? !replica.IsUninitialized
+        : !node.Map.ShouldHost(node.Config.Node, shard);
 
     private void Advance()
     {
         // Clients wait for the new shard, and a campaign fails if the other members have no replica yet. The retries
         // back off exponentially, because the links may be slow.
-        bool isDue = BitOperations.IsPow2(_waited + 1);
-        bool isWaiting = false;
+        bool isCampaignDue = BitOperations.IsPow2(_leaderlessIntervals + 1);
+        bool isChildLeaderless = false;
         foreach (GroupSplit split in _splits)
         {
             Replica? parent = node.Find(split.Parent);
@@ -78,18 +78,18 @@ internal sealed class SplitReconciler(NodeCore node)
             if (split.Stage == SplitStage.Made && child.Peers.AllVotersHaveState) { ReportStage(split, SplitStage.Held); }
             if (split.Stage != SplitStage.Begun || parent?.Role != Role.Leader) { continue; }
             if (!child.Peers.HasNoLeader) { continue; }
-            isWaiting = true;
-            if (isDue) { child.GoFirst(); }
+            isChildLeaderless = true;
+            if (isCampaignDue) { child.CampaignSoon(); }
         }
 
-        _waited = isWaiting ? _waited + 1 : 0;
+        _leaderlessIntervals = isChildLeaderless ? _leaderlessIntervals + 1 : 0;
     }
 
     // Reports a stage to the map. The caller repeats that until the map shows the stage.
     private void ReportStage(GroupSplit split, SplitStage stage)
     {
-        if (_isReporting || node.Find(node.Map.Keeper) is not { } keeper) { return; }
+        if (_isReporting || node.Find(node.Map.MapShard) is not { } mapReplica) { return; }
         _isReporting = true;
-        keeper.Propose(new HostRequest(_ => _isReporting = false) { Shard = keeper.Shard, Command = HostCommand.ReportSplit(new(split.Child.Shard, stage)) });
+        mapReplica.Propose(new HostRequest(_ => _isReporting = false) { Shard = mapReplica.Shard, Command = HostCommand.ReportSplit(new(split.Child.Shard, stage)) });
     }
 }

@@ -5,13 +5,13 @@ namespace Quorate.Replication;
 
 /// <summary>A committed entry that refers to chunks, the files that hold object data outside the log.</summary>
 /// <param name="Index">The entry.</param>
-/// <param name="Chunks">What <see cref="IChunkIndexMachine.WriteChunks"/> wrote for its commands.</param>
+/// <param name="Chunks">What <see cref="IChunkIndexMachine.WriteChunkReferences"/> wrote for its commands.</param>
 public sealed record HeldEntry(LogIndex Index, ReadOnlyMemory<byte> Chunks);
 
 /// <summary>A snapshot of the entries that a <see cref="ChunkGate"/> holds back.</summary>
 /// <param name="Entries">The entries that wait for chunks, in log order.</param>
-/// <param name="Newest">The last committed entry that the replica has.</param>
-public sealed record HeldLog(ImmutableList<HeldEntry> Entries, LogIndex Newest);
+/// <param name="LastCommitted">The last committed entry that the replica has.</param>
+public sealed record HeldLog(ImmutableList<HeldEntry> Entries, LogIndex LastCommitted);
 
 /// <summary>
 /// On a standby member, delays the entries and snapshots of an object index until the chunks (data files) that they
@@ -49,7 +49,7 @@ public sealed class ChunkGate
     public bool IsWaiting => !Held.Entries.IsEmpty || OfferedSnapshot > ReleasedSnapshot;
 
     /// <summary>The last entry before those that wait; null if none waits.</summary>
-    internal LogIndex? Limit => Held.Entries is [var first, ..] ? first.Index.Previous : null;
+    internal LogIndex? ApplyLimit => Held.Entries is [var first, ..] ? first.Index.Previous : null;
 
     /// <summary>Adds the next committed entry.</summary>
     internal void Add(in LogEntry entry)
@@ -60,7 +60,7 @@ public sealed class ChunkGate
             var reader = new EntryPayload.Reader(entry.Payload.Span);
             while (reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command))
             {
-                _machine.WriteChunks(command, chunks);
+                _machine.WriteChunkReferences(command, chunks);
             }
         }
 
@@ -71,8 +71,8 @@ public sealed class ChunkGate
     /// <summary>Drops the held entries that the door has released, or that the replica has already applied.</summary>
     internal void Advance(LogIndex applied)
     {
-        LogIndex passed = LogIndex.Max(applied, Released);
+        LogIndex releasedThrough = LogIndex.Max(applied, Released);
         if (OfferedSnapshot <= applied) { OfferedSnapshot = LogIndex.Zero; }
-        while (Limit < passed) { Held = Held with { Entries = Held.Entries.RemoveAt(0) }; }
+        while (ApplyLimit < releasedThrough) { Held = Held with { Entries = Held.Entries.RemoveAt(0) }; }
     }
 }

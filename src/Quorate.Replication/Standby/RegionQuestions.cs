@@ -3,7 +3,7 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>A query whether the replicas of a shard have applied a given transaction step or log index.</summary>
-internal readonly record struct FactQuestion(ShardId Shard, ShardFact Fact)
+internal readonly record struct DependencyQuery(ShardId Shard, ShardDependency Fact)
 {
     private static readonly LogIndex Unreachable = new(ulong.MaxValue);
 
@@ -13,12 +13,12 @@ internal readonly record struct FactQuestion(ShardId Shard, ShardFact Fact)
     public bool NeedsRead => Fact.Applied == Unreachable;
 
     /// <summary>Asks whether the replicas have caught up. The session and the time make the query unique.</summary>
-    public static FactQuestion CaughtUp(ShardId shard, ulong session, long time) =>
+    public static DependencyQuery CaughtUp(ShardId shard, ulong session, long time) =>
         new(shard, new(Unreachable, Driver: session, Sequence: unchecked((ulong)time)));
 }
 
-/// <summary>The type of a message about a <see cref="FactQuestion"/>. The numbers are sent between members.</summary>
-internal enum QuestionStep : byte
+/// <summary>The type of a message about a <see cref="DependencyQuery"/>. The numbers are sent between members.</summary>
+internal enum QueryMessageType : byte
 {
     Asked = 0,
     Confirmed = 1,
@@ -30,10 +30,10 @@ internal enum QuestionStep : byte
 /// on in other shards. This class queries other standby members about the shards that this one does not host, and
 /// replies to their queries. Both sides drop a query that is not repeated. It runs on the system loop. See Standby.md.
 /// </summary>
-internal sealed class RegionQuestions(NodeCore node)
+internal sealed class DependencyQueries(NodeCore node)
 {
-    private readonly Dictionary<FactQuestion, Sent> _sent = [];
-    private readonly Dictionary<(NodeId From, FactQuestion Question), Received> _received = [];
+    private readonly Dictionary<DependencyQuery, SentQuery> _sent = [];
+    private readonly Dictionary<(NodeId From, DependencyQuery Question), ReceivedQuery> _received = [];
 
     /// <summary>The members that are asked in a takeover. This member's map may not list them all.</summary>
     public IReadOnlyList<NodeId> Survivors { get; set; } = [];
@@ -41,57 +41,57 @@ internal sealed class RegionQuestions(NodeCore node)
     private long Timeout => (long)node.Config.Raft.ElectionTicks * node.Config.TickMilliseconds;
 
     /// <summary>Sends or repeats a query.</summary>
-    /// <param name="asker">
-    /// The shard whose <see cref="StandbyGate"/> needs the answer; default if <see cref="StandbyWatch"/> does.
+    /// <param name="requester">
+    /// The shard whose <see cref="StandbyGate"/> needs the answer; default if <see cref="StandbyController"/> does.
     /// </param>
-    /// <param name="question">The query.</param>
-    public void Ask(ShardId asker, FactQuestion question)
+    /// <param name="query">The query.</param>
+    public void SendQuery(ShardId requester, DependencyQuery query)
     {
-        if (!_sent.TryGetValue(question, out Sent? sent)) { _sent[question] = sent = new(); }
-        sent.Askers.Add(asker);
+        if (!_sent.TryGetValue(query, out SentQuery? sent)) { _sent[query] = sent = new(); }
+        sent.Requesters.Add(requester);
         sent.RepeatedAt = node.Milliseconds;
 
         // If the cluster group itself waits, this member's map may be too old to list the shard's replicas, so all
         // standby members are asked.
         StandbyLayout layout = node.Standby.Layout;
         IReadOnlyList<NodeId> members = node.View.IsSealing ? Survivors
-            : asker == ShardId.Cluster ? layout.Members
-            : layout.HoldersOf(question.Shard);
-        foreach (NodeId member in members) { Send(member, QuestionStep.Asked, question, LogIndex.Zero); }
+            : requester == ShardId.Cluster ? layout.Members
+            : layout.AssignedMembersOf(query.Shard);
+        foreach (NodeId member in members) { Send(member, QueryMessageType.Asked, query, LogIndex.Zero); }
     }
 
     /// <summary>The highest applied index at which a replica answered that it had not applied the step yet.</summary>
-    public LogIndex DeniedAt(FactQuestion question) => _sent.GetValueOrDefault(question)?.DeniedAt ?? LogIndex.Zero;
+    public LogIndex DeniedAt(DependencyQuery query) => _sent.GetValueOrDefault(query)?.DeniedAt ?? LogIndex.Zero;
 
     /// <summary>Handles a query or an answer.</summary>
-    public void Receive(NodeId from, QuestionStep step, FactQuestion question, LogIndex applied)
+    public void Receive(NodeId from, QueryMessageType type, DependencyQuery query, LogIndex applied)
     {
-        if (step == QuestionStep.Asked)
+        if (type == QueryMessageType.Asked)
         {
-            if (!_received.TryGetValue((from, question), out Received? received))
+            if (!_received.TryGetValue((from, query), out ReceivedQuery? received))
             {
-                _received[(from, question)] = received = new(node.Milliseconds + (question.NeedsRead ? 0 : Timeout));
+                _received[(from, query)] = received = new(node.Milliseconds + (query.NeedsRead ? 0 : Timeout));
             }
 
             received.RepeatedAt = node.Milliseconds;
-            if (!TryConfirm(from, question, received) && node.View.IsSealing)
+            if (!TryConfirm(from, query, received) && node.View.IsSealing)
             {
-                Send(from, QuestionStep.NotYet, question, received.CheckedAt);
+                Send(from, QueryMessageType.NotYet, query, received.CheckedAt);
             }
         }
-        else if (_sent.TryGetValue(question, out Sent? sent))
+        else if (_sent.TryGetValue(query, out SentQuery? sent))
         {
-            if (step == QuestionStep.Confirmed) { Count(from, question, sent); }
+            if (type == QueryMessageType.Confirmed) { CountConfirmation(from, query, sent); }
             else { sent.DeniedAt = LogIndex.Max(sent.DeniedAt, applied); }
         }
     }
 
     /// <summary>Answers the waiting queries again, because a replica has applied more entries.</summary>
-    public void Answer()
+    public void RetryReplies()
     {
-        foreach (((NodeId from, FactQuestion question), Received received) in _received)
+        foreach (((NodeId from, DependencyQuery query), ReceivedQuery received) in _received)
         {
-            if (node.Peek(question.Shard)?.Applied > received.CheckedAt) { TryConfirm(from, question, received); }
+            if (node.Peek(query.Shard)?.Applied > received.CheckedAt) { TryConfirm(from, query, received); }
         }
     }
 
@@ -101,61 +101,61 @@ internal sealed class RegionQuestions(NodeCore node)
     public void Tick()
     {
         long expired = node.Milliseconds - (3 * Timeout);
-        foreach ((FactQuestion question, Sent sent) in _sent)
+        foreach ((DependencyQuery query, SentQuery sent) in _sent)
         {
-            if (sent.RepeatedAt < expired) { _sent.Remove(question); }
+            if (sent.RepeatedAt < expired) { _sent.Remove(query); }
         }
 
         if (_received.Count == 0) { return; }
         SortedSet<ShardId> overdue = [];
-        foreach (((NodeId From, FactQuestion Question) key, Received received) in _received)
+        foreach (((NodeId From, DependencyQuery Question) key, ReceivedQuery received) in _received)
         {
             if (received.RepeatedAt < expired) { _received.Remove(key); }
             else if (received.ReadAfter < node.Milliseconds) { overdue.Add(key.Question.Shard); }
         }
 
-        foreach (ShardId shard in overdue) { node.Renew(shard); }
+        foreach (ShardId shard in overdue) { node.RenewReadProof(shard); }
     }
 
-    private void Count(NodeId witness, FactQuestion question, Sent sent)
+    private void CountConfirmation(NodeId witness, DependencyQuery query, SentQuery sent)
     {
         // In a takeover one confirmation suffices: only survivors answer, and the shard continues from their most
         // up-to-date replica.
-        int needed = node.View.IsSealing ? 1 : node.Standby.Layout.WitnessesOf(question.Shard);
+        int needed = node.View.IsSealing ? 1 : node.Standby.Layout.OverlapQuorumOf(query.Shard);
         sent.Witnesses.Add(witness);
         if (sent.Witnesses.Count < needed) { return; }
-        _sent.Remove(question);
-        foreach (ShardId asker in sent.Askers)
+        _sent.Remove(query);
+        foreach (ShardId requester in sent.Requesters)
         {
-            if (asker == default) { node.Standby.Confirm(question); }
-            else { node.SendTo(asker, replica => replica.Gate.Confirm(question)); }
+            if (requester == default) { node.Standby.Confirm(query); }
+            else { node.RunOnReplica(requester, replica => replica.Gate.Confirm(query)); }
         }
     }
 
-    private bool TryConfirm(NodeId asker, FactQuestion question, Received received)
+    private bool TryConfirm(NodeId requester, DependencyQuery query, ReceivedQuery received)
     {
-        if (!node.Keyspaces.IsDeleted(question.Shard))
+        if (!node.Keyspaces.IsDeleted(query.Shard))
         {
-            if (node.Peek(question.Shard) is not { Gate.HasData: true } replica) { return false; }
-            bool isShown = replica.Gate.Has(question.Fact, out LogIndex applied);
+            if (node.Peek(query.Shard) is not { Gate.HasData: true } replica) { return false; }
+            bool isApplied = replica.Gate.HasApplied(query.Fact, out LogIndex applied);
             received.CheckedAt = applied;
-            if (!isShown && !(replica.LastServedRound?.AskedAt > received.ReadAfter)) { return false; }
+            if (!isApplied && !(replica.LastServedRound?.RequestedAt > received.ReadAfter)) { return false; }
         }
 
-        _received.Remove((asker, question));
-        Send(asker, QuestionStep.Confirmed, question, LogIndex.Zero);
+        _received.Remove((requester, query));
+        Send(requester, QueryMessageType.Confirmed, query, LogIndex.Zero);
         return true;
     }
 
-    private void Send(NodeId to, QuestionStep step, FactQuestion question, LogIndex applied)
+    private void Send(NodeId to, QueryMessageType type, DependencyQuery query, LogIndex applied)
     {
-        if (to == node.Config.Node) { Receive(to, step, question, applied); }
-        else { PeerFrame.AddQuestion(node.FrameTo(to), step, question, applied); }
+        if (to == node.Config.Node) { Receive(to, type, query, applied); }
+        else { PeerFrame.AddDependencyQuery(node.FrameTo(to), type, query, applied); }
     }
 
-    private sealed class Sent
+    private sealed class SentQuery
     {
-        public SortedSet<ShardId> Askers { get; } = [];
+        public SortedSet<ShardId> Requesters { get; } = [];
 
         public SortedSet<NodeId> Witnesses { get; } = [];
 
@@ -164,7 +164,7 @@ internal sealed class RegionQuestions(NodeCore node)
         public long RepeatedAt { get; set; }
     }
 
-    private sealed class Received(long readAfter)
+    private sealed class ReceivedQuery(long readAfter)
     {
         /// <summary>
         /// A replica that completes a ReadIndex round begun after this time has applied everything that the asker can

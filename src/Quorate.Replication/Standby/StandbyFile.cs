@@ -50,7 +50,7 @@ internal readonly record struct StandbyFile(StandbyState State, ulong Generation
         if (!files.Exists(FileName)) { return default; }
         try
         {
-            return CheckedText.Read(files, FileName) is [Format, var state, var generations, .. var rest]
+            return ChecksummedTextFile.Read(files, FileName) is [Format, var state, var generations, .. var rest]
                 ? new(
                     (StandbyState)byte.Parse(state, CultureInfo.InvariantCulture),
                     ulong.Parse(generations, CultureInfo.InvariantCulture))
@@ -70,7 +70,7 @@ internal readonly record struct StandbyFile(StandbyState State, ulong Generation
         if (State != StandbyState.None)
         {
             string[] rest = Verified.Length == 0 ? [] : [Verified];
-            CheckedText.Write(files, FileName, [Format, Text((ulong)State), Text(Generations), .. rest]);
+            ChecksummedTextFile.Write(files, FileName, [Format, Text((ulong)State), Text(Generations), .. rest]);
             return;
         }
 

@@ -13,7 +13,7 @@ namespace Quorate.Replication;
 /// <param name="raft">Its Raft core.</param>
 /// <param name="committed">Its entries that wait to be applied.</param>
 internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft, Queue<LogEntry> committed)
-    : IOtherShards
+    : IStandbyShards
 {
     // The number of election timeouts for which an entry of the placement map waits for the data of a split's child.
     private const int SplitTimeouts = 10;
@@ -21,12 +21,12 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     // The number of entries that share a round trip to the other members.
     private const int EntriesPerQuery = 64;
 
-    private readonly RemoteFacts _remote = new(loop, replica);
+    private readonly RemoteDependencies _remote = new(loop, replica);
 
     // The last entry that the gate checked and admitted, and the last earlier one that was applied without that check.
-    private (LogIndex Last, LogIndex Skipped) _gated;
-    private LogIndex _newest; // The last entry that was enqueued.
-    private LogIndex _saved = raft.Commit; // The commit index on the disk.
+    private (LogIndex Last, LogIndex Skipped) _checkedRange;
+    private LogIndex _lastEnqueued; // The last entry that was enqueued.
+    private LogIndex _savedCommit = raft.Commit; // The commit index on the disk.
     private LogIndex _admitted; // Entries up to this index pass without a further check.
     private (LogIndex Through, long Since) _wait; // These entries were committed before that time.
     private long _queuedBytes; // Counted from the moment at which the queue was last empty.
@@ -37,27 +37,28 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>
     /// True if the gate checks entries: the member is an unsealed standby, and this replica has no vote.
     /// </summary>
-    public bool IsOn => loop.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent && !replica.IsVoter;
+    public bool IsEnabled =>
+        loop.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent && !replica.IsVoter;
 
     /// <summary>
     /// True if the replica has an applied state, so that it can answer other shards' dependency checks. Thread-safe.
     /// </summary>
-    public bool HasData => replica is { IsBlank: false, IsTombstoned: false, KnowsNoMembers: false };
+    public bool HasData => replica is { IsBlank: false, IsTombstoned: false, IsUninitialized: false };
 
     /// <summary>
     /// The last entry that was applied without the dependency check, for example as part of a snapshot.
     /// </summary>
-    public LogIndex LastUnchecked => replica.Applied > _gated.Last ? replica.Applied : _gated.Skipped;
+    public LogIndex LastUnchecked => replica.Applied > _checkedRange.Last ? replica.Applied : _checkedRange.Skipped;
 
     /// <summary>
     /// True if the replica applied entries before the gate was on, and their commit index is not on disk yet. A restart
     /// might not replay them.
     /// </summary>
     public bool HasUnsavedCommit =>
-        IsOn && !replica.IsHalted && replica.Applied > LogIndex.Max(_saved, replica.Engine.Flushed.Index);
+        IsEnabled && !replica.IsHalted && replica.Applied > LogIndex.Max(_savedCommit, replica.Engine.Flushed.Index);
 
     /// <summary>What the next entry needs from other members, as of the last attempt to apply it.</summary>
-    public FactQuestion? Awaited { get => committed.Count > 0 && IsOn ? field : null; private set; }
+    public DependencyQuery? PendingQuery { get => committed.Count > 0 && IsEnabled ? field : null; private set; }
 
     /// <summary>
     /// Delays entries until the chunks (object data files) that they refer to have arrived; null unless the shard is an
@@ -66,12 +67,12 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     public ChunkGate? Chunks { get; private set; } = ChunkGateOf(replica);
 
     /// <summary>True if <see cref="Chunks"/> is in use. Thread-safe.</summary>
-    public bool AwaitsChunks => Chunks is not null && IsOn && loop.Level >= FeatureLevel.StandbyChunks;
+    public bool AwaitsChunks => Chunks is not null && IsEnabled && loop.Level >= FeatureLevel.StandbyChunks;
 
     /// <summary>
-    /// True if the next entry is blocked. It is not checked again until <see cref="Reopen"/> is called.
+    /// True if the next entry is blocked. It is not checked again until <see cref="Unblock"/> is called.
     /// </summary>
-    public bool IsClosed { get; private set; }
+    public bool IsBlocked { get; private set; }
 
     /// <summary>True if the replica must accept no more entries. The leader repeats them or sends a snapshot.</summary>
     public bool IsFull => LacksSpace || (IsOverdue && _queuedBytes - _admittedBytes > loop.Config.LogRetainBytes);
@@ -79,33 +80,34 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>
     /// True if the disk is nearly full. The cluster group is exempt, because its entries may delete a keyspace.
     /// </summary>
-    public bool LacksSpace => loop.View.DiskNearlyFull && IsOn && replica.Shard != ShardId.Cluster;
+    public bool LacksSpace => loop.View.DiskNearlyFull && IsEnabled && replica.Shard != ShardId.Cluster;
 
     /// <summary>True if the replica needs a snapshot, and <see cref="AdmitsSnapshot"/> has delayed it.</summary>
     public bool DelaysSnapshot { get; private set; }
 
     /// <summary>True if an entry has waited for another shard for longer than an election timeout.</summary>
-    public bool IsOverdue => IsOn && committed.TryPeek(out LogEntry next) && next.Index <= _wait.Through
+    public bool IsOverdue => IsEnabled && committed.TryPeek(out LogEntry next) && next.Index <= _wait.Through
         && loop.Milliseconds - _wait.Since > Timeout;
 
     /// <summary>
     /// True if the replica can apply nothing more until it receives new entries, or a dependency is met.
     /// </summary>
-    public bool IsAtRest => !replica.IsUnfinished && !raft.HasReady && replica.ReceivingJobs == 0
-        && (!committed.TryPeek(out LogEntry next) || next.Index > Chunks?.Limit
-            || (IsOn && next.Index <= _saved && !AreDependenciesMet(next)));
+    public bool IsQuiescent => !replica.IsEntryPartlyApplied && !raft.HasReady && replica.ReceivingJobs == 0
+        && (!committed.TryPeek(out LogEntry next) || next.Index > Chunks?.ApplyLimit
+            || (IsEnabled && next.Index <= _savedCommit && !AreDependenciesMet(next)));
 
     private long Timeout => (long)loop.Config.Raft.ElectionTicks * loop.Config.TickMilliseconds;
 
     // True if this consistent member is to hold an index shard that only some standby members hold. Even an empty
     // replica must then wait for chunks, because a takeover may already rely on this member.
     private bool JoinsDistributedIndex => loop.View.Standby == StandbyState.Consistent
-        && loop.Map.Placements is { DistributesStandby: true } map && map.Find(replica.Shard) is { Copies: > 0 } placed
-        && placed.Copies < map.StandbyMembers.Count();
+        && loop.Map.Placements is { DistributesStandby: true } map
+        && map.Find(replica.Shard) is { ReplicationFactor: > 0 } placed
+        && placed.ReplicationFactor < map.StandbyMembers.Count();
 
     // The highest commit index that may be persisted. It stays below any entry that waits for chunks, so a restart
     // replays only released entries.
-    private LogIndex Savable => Chunks?.Limit ?? _newest;
+    private LogIndex MaxSavableCommit => Chunks?.ApplyLimit ?? _lastEnqueued;
 
     /// <summary>
     /// Returns the hard state to persist. A restart applies all entries up to its commit index, so that index is
@@ -114,18 +116,19 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     public HardState ToSave(HardState state)
     {
         if (!AwaitsChunks) { return state; }
-        LogIndex released = LogIndex.Max(Savable, LogIndex.Max(_saved, replica.Engine.Applied.Index));
+        LogIndex released = LogIndex.Max(MaxSavableCommit, LogIndex.Max(_savedCommit, replica.Engine.Applied.Index));
         return new(state.Term, state.Vote, LogIndex.Min(state.Commit, released));
     }
 
     /// <summary>Queues a committed entry.</summary>
     public void Enqueue(in LogEntry entry)
     {
-        Invariant.Holds(committed.Count == 0 || entry.Index == _newest.Next, $"entry {entry.Index} follows {_newest}");
+        Invariant.Holds(
+            committed.Count == 0 || entry.Index == _lastEnqueued.Next, $"entry {entry.Index} follows {_lastEnqueued}");
         if (committed.Count == 0) { (_queuedBytes, _admittedBytes) = (0, 0); }
         committed.Enqueue(entry);
-        if (AwaitsChunks && entry.Index > _saved) { Chunks!.Add(entry); }
-        _newest = entry.Index;
+        if (AwaitsChunks && entry.Index > _savedCommit) { Chunks!.Add(entry); }
+        _lastEnqueued = entry.Index;
         DelaysSnapshot = false;
         _queuedBytes += entry.Payload.Length;
     }
@@ -134,13 +137,14 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     public bool Admits(in LogEntry entry)
     {
         if (entry.Index <= _admitted) { return true; }
-        if (IsOn && !(IsSaved(entry) && CheckDependencies(entry)))
+        if (IsEnabled && !(IsSaved(entry) && CheckDependencies(entry)))
         {
-            IsClosed = true;
+            IsBlocked = true;
             return false;
         }
 
-        if (IsOn) { _gated = (entry.Index, entry.Index == _gated.Last.Next ? _gated.Skipped : entry.Index.Previous); }
+        if (IsEnabled) { _checkedRange =
+            (entry.Index, entry.Index == _checkedRange.Last.Next ? _checkedRange.Skipped : entry.Index.Previous); }
         _admitted = entry.Index;
         _admittedBytes += entry.Payload.Length;
         return true;
@@ -154,22 +158,23 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// </summary>
     public bool AdmitsSnapshot(LogIndex index)
     {
-        if (AwaitsChunks && (!replica.KnowsNoMembers || JoinsDistributedIndex) && !replica.IsHalted
+        if (AwaitsChunks && (!replica.IsUninitialized || JoinsDistributedIndex) && !replica.IsHalted
             && index > Chunks!.ReleasedSnapshot && index > replica.Applied)
         {
             Chunks.OfferedSnapshot = index;
             return false;
         }
 
-        GroupSplit? origin = loop.Keyspaces.Find(replica.Shard)?.SplitInto(replica.Shard);
+        GroupSplit? origin = loop.Keyspaces.Find(replica.Shard)?.SplitThatCreated(replica.Shard);
 
         // An empty child shard waits too, because its parent may hold the only rows of shards that were split from the
         // child. So does an unsharded keyspace, which may have been sharded since this member's version of the map.
-        bool hasSlots = IsOn && (!replica.KnowsNoMembers || origin is not null) && replica.Machine is ISplitMachine
+        bool hasSlots = IsEnabled && (!replica.IsUninitialized || origin is not null)
+            && replica.Machine is ISplitMachine
             && loop.Keyspaces.Find(replica.Shard) is { IsSharded: true } or { HasOneShard: true };
         if (hasSlots && index > _offered.Through) { _offered = (index, loop.Milliseconds); }
-        DelaysSnapshot = hasSlots && !(loop.Peek(ShardId.Cluster)?.LastServedRound?.AskedAt > _offered.Since
-            && !(replica.KnowsNoMembers && origin?.Stage == SplitStage.Begun)
+        DelaysSnapshot = hasSlots && !(loop.Peek(ShardId.Cluster)?.LastServedRound?.RequestedAt > _offered.Since
+            && !(replica.IsUninitialized && origin?.Stage == SplitStage.Begun)
             && SplitsOf(replica.Shard).All(split => split.Stage < SplitStage.Held || HasSlotsOf(split.Child.Shard)));
         return !DelaysSnapshot;
     }
@@ -177,20 +182,20 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>
     /// Marks the initial state of a split's child as checked, because its entries passed the parent's gate.
     /// </summary>
-    public void MarkCheckedByParent() => _gated = (replica.Applied, LogIndex.Zero);
+    public void MarkCheckedByParent() => _checkedRange = (replica.Applied, LogIndex.Zero);
 
     /// <summary>Records that enough other members have applied the step in question.</summary>
-    public void Confirm(FactQuestion question)
+    public void Confirm(DependencyQuery query)
     {
-        _remote.Confirm(question);
-        if (question == Awaited) { Reopen(); }
+        _remote.Confirm(query);
+        if (query == PendingQuery) { Unblock(); }
     }
 
     /// <summary>Makes the replica try its next entry again.</summary>
-    public void Reopen()
+    public void Unblock()
     {
-        if (!IsClosed || replica.IsTombstoned) { return; }
-        IsClosed = false;
+        if (!IsBlocked || replica.IsTombstoned) { return; }
+        IsBlocked = false;
         replica.MarkDirty();
     }
 
@@ -202,35 +207,35 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     {
         Chunks?.Advance(replica.Applied);
         Chunks?.IsFull = IsFull && !LacksSpace;
-        if (loop.Now % loop.Config.Raft.HeartbeatTicks == 0) { _remote.Repeat(); }
+        if (loop.Now % loop.Config.Raft.HeartbeatTicks == 0) { _remote.Resend(); }
         if (!_isSaving && HasUnsavedCommit)
         {
             Save(replica.Applied);
             replica.MarkDirty();
         }
 
-        if (!IsClosed) { return; }
+        if (!IsBlocked) { return; }
         bool isDue = IsOverdue && loop.Now % loop.Config.Raft.HeartbeatTicks == 0;
         foreach ((LogIndex index, MembershipChange change, _) in isDue ? raft.UnappliedChanges() : [])
         {
-            if (change.Transition == JointTransition.Forced && index <= _newest) { _admitted = index; }
+            if (change.Transition == JointTransition.Forced && index <= _lastEnqueued) { _admitted = index; }
         }
 
-        Reopen();
+        Unblock();
     }
 
     /// <summary>
-    /// Drops the unapplied entries from the log, for a takeover. <see cref="IsAtRest"/> must be true.
+    /// Drops the unapplied entries from the log, for a takeover. <see cref="IsQuiescent"/> must be true.
     /// </summary>
-    /// <param name="durable">Runs on the replica's loop once the truncation is durable.</param>
-    public void Rewind(Action durable)
+    /// <param name="onDurable">Runs on the replica's loop once the truncation is durable.</param>
+    public void TruncateUnapplied(Action onDurable)
     {
-        Invariant.Holds(!replica.IsUnfinished, $"the entry after {replica.Applied} is half applied");
+        Invariant.Holds(!replica.IsEntryPartlyApplied, $"the entry after {replica.Applied} is half applied");
         replica.AbandonSnapshot();
         Chunks = ChunkGateOf(replica);
         LogPosition applied = replica.Engine.Applied;
         long dropped = raft.LastIndex - applied.Index;
-        LogBatch batch = replica.Log.Open;
+        LogBatch batch = replica.WalLane.OpenBatch;
         if (dropped > 0)
         {
             // Writing an entry again drops all later ones from the log.
@@ -239,12 +244,12 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
             if (applied.Index > replica.Engine.Flushed.Index) { batch.Records.AddEntry(replica.Shard, last!.Value); }
             else { batch.Records.AddReset(replica.Shard, applied); }
             committed.Clear();
-            (_newest, _saved, _admitted, _wait) = (applied.Index, applied.Index, applied.Index, default);
-            IsClosed = false;
+            (_lastEnqueued, _savedCommit, _admitted, _wait) = (applied.Index, applied.Index, applied.Index, default);
+            IsBlocked = false;
             loop.Report(replica.Shard, "entries-dropped", $"after={applied.Index} count={dropped}");
         }
 
-        batch.Then(durable);
+        batch.OnDurable(onDurable);
 
         // A waiting command may rely on an entry of another shard that the takeover loses.
         replica.FailProposals();
@@ -252,13 +257,13 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     }
 
     /// <inheritdoc/>
-    public bool Shows(ShardId shard, ShardFact fact)
+    public bool IsSatisfied(ShardId shard, ShardDependency fact)
     {
         if (shard == replica.Shard || loop.Keyspaces.IsDeleted(shard)) { return true; }
-        if (_remote.Covers(shard))
+        if (_remote.IsRemote(shard))
         {
-            Awaited = _remote.IsConfirmed(new(shard, fact)) ? null : new(shard, fact);
-            return Awaited is null;
+            PendingQuery = _remote.IsConfirmed(new(shard, fact)) ? null : new(shard, fact);
+            return PendingQuery is null;
         }
 
         if (loop.Peek(shard) is not { IsBlank: false } other) { return false; }
@@ -266,13 +271,14 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         // Stop waiting if the other replica has caught up with its leader since the wait began. The step will then
         // never come: a recovery has lost it, or an operator has overridden it.
         bool isWaiting = committed.Peek().Index <= _wait.Through;
-        return (isWaiting && other.LastServedRound?.AskedAt > _wait.Since + Timeout) || other.Gate.Has(fact, out _);
+        return (isWaiting && other.LastServedRound?.RequestedAt > _wait.Since + Timeout)
+            || other.Gate.HasApplied(fact, out _);
     }
 
     /// <summary>
     /// True if this replica's published state includes the given index and transaction step. Thread-safe.
     /// </summary>
-    public bool Has(ShardFact fact, out LogIndex applied)
+    public bool HasApplied(ShardDependency fact, out LogIndex applied)
     {
         applied = LogIndex.Zero;
         try
@@ -295,60 +301,65 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     // shards may have relied on the entry.
     private bool IsSaved(in LogEntry entry)
     {
-        if (!_isSaving && Savable > _saved) { Save(Savable); }
-        if (entry.Index > Chunks?.Limit && entry.Index > _wait.Through) { _wait = (_newest, loop.Milliseconds); }
-        return entry.Index <= _saved;
+        if (!_isSaving && MaxSavableCommit > _savedCommit) { Save(MaxSavableCommit); }
+        if (entry.Index > Chunks?.ApplyLimit && entry.Index > _wait.Through)
+        {
+            _wait = (_lastEnqueued, loop.Milliseconds);
+        }
+
+        return entry.Index <= _savedCommit;
     }
 
     private void Save(LogIndex commit)
     {
         _isSaving = true;
-        replica.Log.Open.Records.AddHardState(replica.Shard, new(raft.Term, raft.Vote, commit));
-        replica.Log.Open.Then(() =>
+        replica.WalLane.OpenBatch.Records.AddHardState(replica.Shard, new(raft.Term, raft.Vote, commit));
+        replica.WalLane.OpenBatch.OnDurable(() =>
         {
-            (_isSaving, _saved) = (false, LogIndex.Min(commit, _newest));
-            Reopen();
+            (_isSaving, _savedCommit) = (false, LogIndex.Min(commit, _lastEnqueued));
+            Unblock();
         });
     }
 
     private bool CheckDependencies(in LogEntry entry)
     {
         if (AreDependenciesMet(entry)) { return true; }
-        if (entry.Index > _wait.Through) { _wait = (_newest, loop.Milliseconds); }
-        if (Awaited is not { } question) { loop.AwaitOthers(replica.Shard); }
-        else if (!_remote.IsAsked(question)) { AskAhead(entry.Index, question); }
+        if (entry.Index > _wait.Through) { _wait = (_lastEnqueued, loop.Milliseconds); }
+        if (PendingQuery is not { } query) { loop.AwaitOtherShards(replica.Shard); }
+        else if (!_remote.IsTracked(query)) { QueryAhead(entry.Index, query); }
         return false;
     }
 
-    private void AskAhead(LogIndex next, FactQuestion first)
+    private void QueryAhead(LogIndex next, DependencyQuery first)
     {
         _remote.Entry = next;
-        _remote.Shows(first.Shard, first.Fact);
-        foreach (LogEntry entry in committed.Take(EntriesPerQuery).Where(static one => one.Kind == EntryKind.Command))
+        _remote.IsSatisfied(first.Shard, first.Fact);
+        foreach (LogEntry entry in committed.Take(EntriesPerQuery).Where(
+            static queued => queued.Kind == EntryKind.Command))
         {
             _remote.Entry = entry.Index;
             var reader = new EntryPayload.Reader(entry.Payload.Span);
             while (reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command))
             {
-                if (!HostCommand.Is(command)) { AreStepDependenciesMet(command, _remote); }
+                if (!HostCommand.IsHostCommand(command)) { AreStepDependenciesMet(command, _remote); }
             }
         }
 
         _remote.Send();
     }
 
-    private bool AreStepDependenciesMet(ReadOnlySpan<byte> command, IOtherShards others) =>
-        replica.Machine.IsInTurn(command, others)
-        && replica.Machine.Transactions?.IsInTurn(command, replica.Engine, others) != false;
+    private bool AreStepDependenciesMet(ReadOnlySpan<byte> command, IStandbyShards others) =>
+        replica.Machine.AreDependenciesMet(command, others)
+        && replica.Machine.Transactions?.AreDependenciesMet(command, replica.Engine, others) != false;
 
     private bool AreDependenciesMet(in LogEntry entry)
     {
-        Awaited = null;
+        PendingQuery = null;
         if (entry.Kind != EntryKind.Command || entry.Index <= _admitted) { return true; }
         var reader = new EntryPayload.Reader(entry.Payload.Span);
         while (reader.TryNext(out _, out _, out _, out ReadOnlySpan<byte> command))
         {
-            bool areMet = HostCommand.Is(command)
+            bool areMet = HostCommand.IsHostCommand(command)
                 ? AreSplitDependenciesMet(command, entry.Index)
                 : AreStepDependenciesMet(command, this);
             if (!areMet) { return false; }
@@ -366,7 +377,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
             // The check below needs the published map to include all earlier entries. They are published when this
             // batch ends.
             if (index > replica.Applied.Next) { return false; }
-            if (loop.Keyspaces.Find(reported.Child)?.SplitInto(reported.Child) is not { } split
+            if (loop.Keyspaces.Find(reported.Child)?.SplitThatCreated(reported.Child) is not { } split
                 || !LacksDataOf(reported.Child))
             {
                 return true;
@@ -379,7 +390,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
             // Stop waiting after a timeout, because a later entry of the map may delete this keyspace, or delete
             // another one to make space for the child.
             return index <= _wait.Through
-                && loop.Milliseconds - _wait.Since > SplitTimeouts * Timeout && replica.Peers.HearsLeader;
+                && loop.Milliseconds - _wait.Since > SplitTimeouts * Timeout && replica.Peers.HasLeaderContact;
         }
 
         return HostCommand.ReadSplit(command) switch
@@ -391,16 +402,16 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         };
     }
 
-    private bool LacksDataOf(ShardId child) => loop.Map.Wants(loop.Config.Node, child)
-        ? loop.Peek(child) is not { KnowsNoMembers: false }
-        : _remote.Covers(child) && !Shows(child, new(LogIndex.Zero));
+    private bool LacksDataOf(ShardId child) => loop.Map.ShouldHost(loop.Config.Node, child)
+        ? loop.Peek(child) is not { IsUninitialized: false }
+        : _remote.IsRemote(child) && !IsSatisfied(child, new(LogIndex.Zero));
 
     // True if the member has data for all slots that the shard began with, even if the shard was split again since.
     private bool HasSlotsOf(ShardId shard)
     {
         if (loop.Keyspaces.Find(shard) is null) { return loop.Keyspaces.IsDeleted(shard); }
-        if (!loop.Map.Wants(loop.Config.Node, shard)) { return true; }
-        if (loop.Peek(shard) is not { KnowsNoMembers: false } holder) { return false; }
+        if (!loop.Map.ShouldHost(loop.Config.Node, shard)) { return true; }
+        if (loop.Peek(shard) is not { IsUninitialized: false } holder) { return false; }
         return holder.Splits.LastChild.Value < loop.Keyspaces.Next.Value && SplitsOf(shard)
             .All(split => holder.Splits.HasRowsOf(split.Child.Shard) || HasSlotsOf(split.Child.Shard));
     }

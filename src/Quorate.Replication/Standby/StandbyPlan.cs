@@ -4,7 +4,7 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>The progress of a replica in the standby region. The numbers are sent between members.</summary>
-internal enum CopyStage : byte
+internal enum StandbyReplicaStage : byte
 {
     /// <summary>It has had no data for some time, so nothing relies on it.</summary>
     Empty = 0,
@@ -13,14 +13,14 @@ internal enum CopyStage : byte
     Copying = 1,
 
     /// <summary>It has data, but lags or is not yet known to be consistent with the other shards.</summary>
-    Filled = 2,
+    HasData = 2,
 
     /// <summary>It has caught up, and can replace another replica.</summary>
-    Current = 3,
+    CaughtUp = 3,
 }
 
-/// <summary>What a standby member reports about a replica, as of a <see cref="ShardPlacements.WantedAt"/>.</summary>
-internal readonly record struct StandbyCopy(LogIndex WantedAt, CopyStage Stage);
+/// <summary>What a standby member reports about a replica, as of a <see cref="ShardPlacements.DesiredAt"/>.</summary>
+internal readonly record struct StandbyReplicaStatus(LogIndex DesiredAt, StandbyReplicaStage Stage);
 
 /// <summary>
 /// Places the replicas of the standby region (the non-voting members for disaster recovery). It runs
@@ -38,24 +38,25 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         bool isSwitching = nodes.Any(static member => member.Traits.Standby == StandbyRole.Promoting);
         if (!table.DistributesStandby || isSwitching || !_layout.Members.All(_members.ContainsKey)) { return []; }
         ShardPlacements[] shards =
-            [.. table.All.Where(shard => _layout.ReplicasOf(shard.Shard) < _layout.Members.Count).Select(InRegion)];
+            [.. table.All.Where(shard => _layout.ReplicaCountOf(shard.Shard) < _layout.Members.Count).Select(
+                AsRegionShard)];
         if (shards.Length == 0) { return []; }
-        Dictionary<ShardId, HeldShard> sizes = nodes.SelectMany(static member => member.Load?.Shards ?? [])
-            .OrderByDescending(static held => held.Bytes).DistinctBy(static held => held.Shard)
-            .ToDictionary(static held => held.Shard);
+        Dictionary<ShardId, ReplicaLoad> sizes = nodes.SelectMany(static member => member.Load?.Shards ?? [])
+            .OrderByDescending(static replica => replica.Bytes).DistinctBy(static replica => replica.Shard)
+            .ToDictionary(static replica => replica.Shard);
         ImmutableArray<NodeFacts> members =
-            [.. _layout.Members.Select(one => AsFullMember(_members[one], shards, sizes))];
-        PlacementTable region = shards.Aggregate(PlacementTable.Empty, static (all, one) => all.With(one));
+            [.. _layout.Members.Select(item => AsFullMember(_members[item], shards, sizes))];
+        PlacementTable region = shards.Aggregate(PlacementTable.Empty, static (all, item) => all.With(item));
         var draft = new PlanDraft(region, members, limits);
 
         // Surplus replicas on lost or full members are dropped here, because the general planner might choose another
         // one.
         IEnumerable<PlacementStep> drops =
             from shard in shards.Where(shard => HasSurplus(shard) && MayChange(shard.Shard))
-            from holder in PlanDraft.HoldersOf(shard)
-            where (IsLostOrFull(holder) || draft.PercentOf(holder) > limits.FullPercent) && MayDrop(shard, holder)
+            from host in PlanDraft.HostsOf(shard)
+            where (IsLostOrFull(host) || draft.DiskPercentOf(host) > limits.FullPercent) && MayDrop(shard, host)
             select new PlacementStep(
-                PlacementReason.Surplus, shard.Shard, shard.WantedAt, NodeId.None, holder, draft.SizeOf(shard));
+                PlacementReason.Surplus, shard.Shard, shard.DesiredAt, NodeId.None, host, draft.SizeOf(shard));
         List<PlacementStep> steps = [.. drops];
         foreach (PlacementStep step in PlacementPlan.Make(region, members, limits, new HashSet<ShardId>()).Steps)
         {
@@ -65,9 +66,9 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
             {
                 if (MayDrop(shard, step.From)) { steps.Add(step); }
             }
-            else if (StageOf(shard, step.From) == CopyStage.Empty) { steps.Add(step); }
+            else if (StageOf(shard, step.From) == StandbyReplicaStage.Empty) { steps.Add(step); }
             else if (step.Reason != PlacementReason.FullDisk || IsLostOrFull(step.From)
-                || !shards.Any(other => HasSurplus(other) && other.On(step.From) is not null))
+                || !shards.Any(other => HasSurplus(other) && other.DesiredOn(step.From) is not null))
             {
                 steps.Add(step with { From = NodeId.None });
             }
@@ -81,79 +82,86 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
     // so with few shards all would stay on the first members. The target remains less loaded than the source, so
     // dropping the surplus replica does not undo the move.
     private static IEnumerable<PlacementStep> RelieveMembersWithAllShards(PlanDraft draft) =>
-        from giver in draft.Nodes.Select(static member => member.Node)
-        where draft.Shards.All(shard => shard.On(giver) is not null)
+        from source in draft.Nodes.Select(static member => member.Node)
+        where draft.Shards.All(shard => shard.DesiredOn(source) is not null)
         from label in draft.Labels
         let shares = draft.Shares(label)
         from shard in draft.Shards.Where(shard => shard.Label == label && draft.IsSettled(shard))
-        let to = draft.Receiver(shard, giver)
-        where shares.ContainsKey(giver) && shares.ContainsKey(to)
-            && PlacementPlan.KeepsZoneBalance(draft, shard, giver, to)
-            && 2 * (shares[giver].Above - shares[to].Above) > 3 * draft.UnitsOf(shard)
+        let to = draft.ChooseTarget(shard, source)
+        where shares.ContainsKey(source) && shares.ContainsKey(to)
+            && PlacementPlan.KeepsZoneBalance(draft, shard, source, to)
+            && 2 * (shares[source].Above - shares[to].Above) > 3 * draft.CostOf(shard)
         select new PlacementStep(
-            PlacementReason.Balance, shard.Shard, shard.WantedAt, to, NodeId.None, draft.SizeOf(shard));
+            PlacementReason.Balance, shard.Shard, shard.DesiredAt, to, NodeId.None, draft.SizeOf(shard));
 
-    private static bool HasSurplus(ShardPlacements shard) => shard.Wanted.Length > shard.Copies;
+    private static bool HasSurplus(ShardPlacements shard) => shard.Desired.Length > shard.ReplicationFactor;
 
     // Presents a standby member to the planner as a full member. Its replicas count with their final size, even while
     // they are being copied.
     private static NodeFacts AsFullMember(
-        NodeFacts member, ShardPlacements[] shards, Dictionary<ShardId, HeldShard> sizes)
+        NodeFacts member, ShardPlacements[] shards, Dictionary<ShardId, ReplicaLoad> sizes)
     {
         member = member with { IsVoter = true, Traits = member.Traits with { Standby = StandbyRole.None } };
         if (member.Load is not { } load) { return member; }
-        ShardPlacements[] own =
-            [.. shards.Where(one => one.On(member.Node) is not null && sizes.ContainsKey(one.Shard))];
+        ShardPlacements[] hosted =
+            [.. shards.Where(shard => shard.DesiredOn(member.Node) is not null && sizes.ContainsKey(shard.Shard))];
 
         // The planner itself accounts for replicas that are not yet members of their group.
-        long coming = own.Where(one => member.Copies.GetValueOrDefault(one.Shard).Stage < CopyStage.Filled
-                && (one.Members.IsEmpty || one.Members.Any(replica => replica.Node == member.Node)))
-            .Select(one => sizes[one.Shard]).Where(static held => held.Volume is null).Sum(static held => held.Bytes);
+        long incomingBytes = hosted.Where(
+            shard => member.StandbyReplicas.GetValueOrDefault(shard.Shard).Stage < StandbyReplicaStage.HasData
+                && (shard.Members.IsEmpty || shard.Members.Any(replica => replica.Node == member.Node)))
+            .Select(shard => sizes[shard.Shard]).Where(static replica => replica.Volume is null).Sum(
+                static replica => replica.Bytes);
         return member with
         {
-            Load = load with { FreeBytes = load.FreeBytes - coming, Shards = [.. own.Select(one => sizes[one.Shard])] },
+            Load = load with { FreeBytes = load.FreeBytes - incomingBytes,
+                Shards = [.. hosted.Select(shard => sizes[shard.Shard])] },
         };
     }
 
     // Presents a shard to the planner with only its standby replicas. To keep the planner from changing a shard, its
     // reported members are made to differ from the desired ones.
-    private ShardPlacements InRegion(ShardPlacements shard)
+    private ShardPlacements AsRegionShard(ShardPlacements shard)
     {
-        ImmutableArray<Placement> wanted =
-            [.. _layout.HoldersOf(shard.Shard).Select(one => shard.On(one)!.Value with { Part = ReplicaPart.Voter })];
-        int factor = _layout.FactorOf(shard.Shard);
-        bool isCopying = wanted.Length != factor && wanted is [_, .., var newest] && !IsLostOrFull(newest.Node)
-            && StageOf(shard, newest.Node) < CopyStage.Filled;
-        bool waits = !MayChange(shard.Shard) || (wanted.Length > factor
-            && wanted.Any(one => !IsLostOrFull(one.Node) && StageOf(shard, one.Node) != CopyStage.Current));
+        ImmutableArray<Placement> desired =
+            [.. _layout.AssignedMembersOf(shard.Shard).Select(
+                host => shard.DesiredOn(host)!.Value with { Role = ReplicaRole.Voter })];
+        int factor = _layout.ReplicationFactorOf(shard.Shard);
+        bool isCopying = desired.Length != factor && desired is [_, .., var newest] && !IsLostOrFull(newest.Node)
+            && StageOf(shard, newest.Node) < StandbyReplicaStage.HasData;
+        bool mustWait = !MayChange(shard.Shard) || (desired.Length > factor
+            && desired.Any(
+                host => !IsLostOrFull(host.Node) && StageOf(shard, host.Node) != StandbyReplicaStage.CaughtUp));
         return shard with
         {
-            Wanted = wanted,
-            Members = isCopying ? wanted[..^1] : waits ? [] : wanted,
-            Copies = factor,
-            Label = _layout.Members.Count(one => _members[one].Has(shard.Label)) >= factor ? shard.Label : "",
+            Desired = desired,
+            Members = isCopying ? desired[..^1] : mustWait ? [] : desired,
+            ReplicationFactor = factor,
+            Label = _layout.Members.Count(host => _members[host].HasLabel(shard.Label)) >= factor ? shard.Label : "",
         };
     }
 
-    private bool MayChange(ShardId id) => table.Find(id) is { } shard && shard.Wanted.SequenceEqual(shard.Members)
-        && !(keyspaces.Find(id)?.Splitting is { } split && (split.Parent == id || split.Child.Shard == id));
+    private bool MayChange(ShardId id) => table.Find(id) is { } shard && shard.Desired.SequenceEqual(shard.Members)
+        && !(keyspaces.Find(id)?.ActiveSplit is { } split && (split.Parent == id || split.Child.Shard == id));
 
     // A replica on a lost or full member may be dropped once the others have data, because it may keep them from
     // catching up.
-    private bool MayDrop(ShardPlacements shard, NodeId holder)
+    private bool MayDrop(ShardPlacements shard, NodeId host)
     {
-        NodeId[] others = [.. PlanDraft.HoldersOf(shard).Where(other => other != holder)];
-        return others.Count(other => StageOf(shard, other) == CopyStage.Current) >= shard.Copies
-            || (IsLostOrFull(holder) && others.Length >= shard.Copies && others.Any(other => !IsLostOrFull(other))
-                && others.All(other => IsLostOrFull(other) || StageOf(shard, other) >= CopyStage.Filled));
+        NodeId[] others = [.. PlanDraft.HostsOf(shard).Where(other => other != host)];
+        return others.Count(other => StageOf(shard, other) == StandbyReplicaStage.CaughtUp) >= shard.ReplicationFactor
+            || (IsLostOrFull(host) && others.Length >= shard.ReplicationFactor
+                && others.Any(other => !IsLostOrFull(other))
+                && others.All(other => IsLostOrFull(other) || StageOf(shard, other) >= StandbyReplicaStage.HasData));
     }
 
     private bool IsLostOrFull(NodeId member) => _members[member] is { IsLost: true } or { RefusesWrites: true };
 
     // Only a report about the current version of the shard's placement can justify a drop.
-    private CopyStage StageOf(ShardPlacements shard, NodeId member) =>
-        _members.GetValueOrDefault(member) is { IsHeard: true } facts
-        && facts.Copies.TryGetValue(shard.Shard, out StandbyCopy copy) && copy.WantedAt == shard.WantedAt
-            ? copy.Stage
-            : CopyStage.Copying;
+    private StandbyReplicaStage StageOf(ShardPlacements shard, NodeId member) =>
+        _members.GetValueOrDefault(member) is { IsReachable: true } facts
+        && facts.StandbyReplicas.TryGetValue(shard.Shard, out StandbyReplicaStatus status)
+        && status.DesiredAt == shard.DesiredAt
+            ? status.Stage
+            : StandbyReplicaStage.Copying;
 }

@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 /// measures the replication lag, and verifies that the replicas are consistent across shards. For a takeover it seals
 /// them, which drops their unapplied entries. See Standby.md.
 /// </summary>
-internal sealed class StandbyWatch(NodeCore node)
+internal sealed class StandbyController(NodeCore node)
 {
     // An idle replica spaces its ReadIndex rounds more than an election timeout apart, so that its shard can
     // sleep. The interval appears as lag, so it spans fewer timeouts if those are long.
@@ -22,7 +22,7 @@ internal sealed class StandbyWatch(NodeCore node)
     private readonly SortedSet<ShardId> _waiting = [];
 
     // The catch-up queries that other members have confirmed during the current verification.
-    private readonly HashSet<FactQuestion> _confirmed = [];
+    private readonly HashSet<DependencyQuery> _confirmed = [];
 
     // The generation hashes of the verified replicas. A replica's generation changes when it installs a snapshot.
     private HashSet<string> _verified = [];
@@ -30,14 +30,14 @@ internal sealed class StandbyWatch(NodeCore node)
     private (ShardMap Map, StandbyLayout Layout)? _layout;
 
     // For each shard, the last time at which its replica was known to be caught up, and its applied index.
-    private SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> _shards = [];
+    private SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> _freshness = [];
 
     // The hash of the engine generations that is being verified, and the time at which the verification began.
     private (ulong Generations, long? Since) _verifying;
     private StandbyFile _file;
     private long _freshAt = Never;
-    private int _rewinding;
-    private bool _isEnrolling;
+    private int _pendingTruncations;
+    private bool _isRegistering;
 
     /// <inheritdoc cref="NodeCore.StandbyLag"/>
     /// <remarks>
@@ -49,7 +49,7 @@ internal sealed class StandbyWatch(NodeCore node)
         : null;
 
     /// <summary>The dependency queries to and from the other standby members.</summary>
-    public RegionQuestions Questions { get; } = new(node);
+    public DependencyQueries Queries { get; } = new(node);
 
     /// <summary>The standby region's replica placement, according to the local map.</summary>
     public StandbyLayout Layout => (ReferenceEquals(_layout?.Map, node.Map)
@@ -65,8 +65,8 @@ internal sealed class StandbyWatch(NodeCore node)
     private long IdleTime => Math.Clamp(IdleMilliseconds, MinIdleTimeouts * Timeout, MaxIdleTimeouts * Timeout);
 
     private ShardId[] UntrimmedChildren =>
-        [.. Replicas.Where(one => !IsHaltedOrVoting(one) && one.Splits.IsOpen)
-            .Select(static one => one.Splits.LastChild)];
+        [.. Replicas.Where(replica => !IsHaltedOrVoting(replica) && replica.Splits.RetainsChildRows)
+            .Select(static replica => replica.Splits.LastChild)];
 
     private NodeId Self => node.Config.Node;
 
@@ -74,38 +74,40 @@ internal sealed class StandbyWatch(NodeCore node)
 
     // The replicas that must be consistent with each other. Volumes (shards of object data) take no part in
     // transactions.
-    private IEnumerable<Replica> Gated => Replicas.Where(static one => one is { Volume: null, KnowsNoMembers: false });
+    private IEnumerable<Replica> GatedReplicas =>
+        Replicas.Where(static replica => replica is { Volume: null, IsUninitialized: false });
 
     /// <summary>Reads the member's file, before its replicas open.</summary>
-    public void Open() => Adopt(StandbyFile.Read(node.Files));
+    public void Open() => SetState(StandbyFile.Read(node.Files));
 
     /// <summary>Registers or checks the member, twice per election timeout.</summary>
     public void Tick()
     {
         if (node.IsStopping || node.Now % Math.Max(1, node.Config.Raft.ElectionTicks / 2) != 0) { return; }
-        Questions.Tick();
-        if (_file.State != StandbyState.None || node.Map.IsStandby(Self)) { node.Control(Check); }
-        else if (node.Config.Placement is { StandsBy: true }) { Enroll(); }
+        Queries.Tick();
+        if (_file.State != StandbyState.None || node.Map.IsStandby(Self)) { node.RunInControlTurn(Check); }
+        else if (node.Config.Placement is { IsStandby: true }) { Register(); }
     }
 
     /// <summary>Records that a replica's <see cref="StandbyGate"/> waits for another shard.</summary>
-    public void Await(ShardId shard) => _waiting.Add(shard);
+    public void RecordBlocked(ShardId shard) => _waiting.Add(shard);
 
     /// <summary>Retries the waiting gates and queries, because a replica has applied more entries.</summary>
     public void ReopenGates()
     {
-        Questions.Answer();
+        Queries.RetryReplies();
         while (_waiting.Count > 0)
         {
             ShardId shard = _waiting.Min;
             _waiting.Remove(shard);
-            node.SendTo(shard, static replica => replica.Gate.Reopen());
+            node.RunOnReplica(shard, static replica => replica.Gate.Unblock());
         }
     }
 
     /// <summary>The state to report to a recovery. It needs a control turn (all data loops paused).</summary>
-    public StandbyState Survey() =>
-        _file.State == StandbyState.Consistent && (_file.Generations != Generations() || Replicas.Any(IsHaltedOrVoting))
+    public StandbyState ReportedState() =>
+        _file.State == StandbyState.Consistent
+            && (_file.Generations != GenerationsHash() || Replicas.Any(IsHaltedOrVoting))
             ? StandbyState.CatchingUp
             : _file.State;
 
@@ -113,39 +115,41 @@ internal sealed class StandbyWatch(NodeCore node)
     /// The status to report for a takeover; null unless the region distributes shards among its members. It needs a
     /// control turn.
     /// </summary>
-    public RegionSurvey? SurveyRegion()
+    public RegionReport? BuildRegionReport()
     {
         if (!IsDistributed || _file.State == StandbyState.None) { return null; }
         ulong quiescentStateHash = node.View.IsSealing ? QuiescentStateHash() : 0;
         return new(
             [.. Shards.Union(node.Shards).Select(Describe)],
             [.. node.Map.Members.Select(static member => member.Node).Except(Layout.Members)],
-            Shards.Any(shard => Layout.HoldersOf(shard).Count < Layout.Members.Count), quiescentStateHash);
+            Shards.Any(shard => Layout.AssignedMembersOf(shard).Count < Layout.Members.Count), quiescentStateHash);
     }
 
     /// <summary>Sends the progress of each replica to all members, for the planner. It needs a control turn.</summary>
-    public void ReportCopies()
+    public void ReportReplicas()
     {
         if (!IsDistributed || !node.Map.IsStandby(Self)) { return; }
-        Dictionary<ShardId, StandbyCopy> copies = node.Map.Placements!.All.Where(shard => shard.On(Self) is not null)
-            .ToDictionary(static shard => shard.Shard, shard => new StandbyCopy(shard.WantedAt, StageOf(shard)));
-        _empty = [.. copies.Keys.Where(shard => node.Find(shard) is { KnowsNoMembers: true })];
-        node.Runner!.Heard(Self, copies);
-        foreach (NodeId member in node.Map.Members.Select(static one => one.Node).Except([Self, NodeId.None]))
+        Dictionary<ShardId, StandbyReplicaStatus> statuses = node.Map.Placements!.All.Where(
+            shard => shard.DesiredOn(Self) is not null)
+            .ToDictionary(
+                static shard => shard.Shard, shard => new StandbyReplicaStatus(shard.DesiredAt, StageOf(shard)));
+        _empty = [.. statuses.Keys.Where(shard => node.Find(shard) is { IsUninitialized: true })];
+        node.Runner!.RecordReport(Self, statuses);
+        foreach (NodeId member in node.Map.Members.Select(static peer => peer.Node).Except([Self, NodeId.None]))
         {
-            PeerFrame.AddCopies(node.FrameTo(member), copies);
+            PeerFrame.AddStandbyReplicas(node.FrameTo(member), statuses);
         }
     }
 
     /// <summary>Records that enough other members have caught up with a shard.</summary>
-    public void Confirm(FactQuestion question) => _confirmed.Add(question);
+    public void Confirm(DependencyQuery query) => _confirmed.Add(query);
 
     /// <summary>
     /// Advances the timestamp in a replica's recovery report to the last time at which it was caught up.
     /// </summary>
-    public ReplicaSurvey WithFreshness(ReplicaSurvey replica)
+    public RecoveryReplica WithFreshness(RecoveryReplica replica)
     {
-        if (!_shards.TryGetValue(replica.Shard, out var known) || known.FreshAt == Never) { return replica; }
+        if (!_freshness.TryGetValue(replica.Shard, out var known) || known.FreshAt == Never) { return replica; }
         long time = node.SystemLoop.UnixMilliseconds - (node.Milliseconds - known.FreshAt);
         return time > replica.LastStamp.UnixMilliseconds
             ? replica with { LastStamp = HybridTime.FromUnixMilliseconds(time) }
@@ -154,22 +158,30 @@ internal sealed class StandbyWatch(NodeCore node)
 
     /// <summary>Drops all unapplied entries, unless some can still be applied. It needs a control turn.</summary>
     /// <param name="quiescentStateHash">
-    /// The <see cref="RegionSurvey.QuiescentStateHash"/> that the planner saw when no survivor could apply more;
+    /// The <see cref="RegionReport.QuiescentStateHash"/> that the planner saw when no survivor could apply more;
     /// otherwise 0.
     /// </param>
     /// <param name="survivors">The members that take over.</param>
     public void Seal(ulong quiescentStateHash, IReadOnlyList<NodeId> survivors)
     {
-        Questions.Survivors = survivors;
-        if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0 || !ListsGivenUp()) { return; }
+        Queries.Survivors = survivors;
+        if (_file.State is StandbyState.None or StandbyState.Sealed || _pendingTruncations > 0 || !MapListsLostMember())
+        {
+            return;
+        }
+
         if (IsDistributed && !node.View.IsSealing) { node.Publish(node.View with { IsSealing = true }); }
-        ulong own = QuiescentStateHash();
+        ulong localHash = QuiescentStateHash();
         foreach (ShardId child in UntrimmedChildren) { node.Reconciler.Rebuild(child); }
-        if (own == 0 || (IsDistributed && own != quiescentStateHash)) { return; }
+        if (localHash == 0 || (IsDistributed && localHash != quiescentStateHash)) { return; }
         Replica[] replicas = [.. Replicas.Where(replica => !IsHaltedOrVoting(replica))];
-        _rewinding = replicas.Length + 1;
-        foreach (Replica replica in replicas) { replica.Gate.Rewind(() => replica.Loop.Note(Rewound)); }
-        Rewound();
+        _pendingTruncations = replicas.Length + 1;
+        foreach (Replica replica in replicas)
+        {
+            replica.Gate.TruncateUnapplied(() => replica.Loop.RunOnSystemLoop(OnTruncated));
+        }
+
+        OnTruncated();
     }
 
     private static ulong GenerationOf(Replica replica) =>
@@ -184,15 +196,16 @@ internal sealed class StandbyWatch(NodeCore node)
     private ulong QuiescentStateHash()
     {
         bool awaitsChild = _file.State != StandbyState.Sealed && UntrimmedChildren.Any(
-            child => (node.Map.Wants(Self, child) && !node.Has(child)) || node.Reconciler.CanRebuild(child));
-        return awaitsChild || !Replicas.All(replica => IsHaltedOrVoting(replica) || replica.Gate.IsAtRest)
+            child =>
+                (node.Map.ShouldHost(Self, child) && !node.HasReplica(child)) || node.Reconciler.CanRebuild(child));
+        return awaitsChild || !Replicas.All(replica => IsHaltedOrVoting(replica) || replica.Gate.IsQuiescent)
             ? 0
             : Replicas.Aggregate(1UL, static (sum, replica) => unchecked(sum + replica.Applied.Value));
     }
 
     private RegionShard Describe(ShardId shard)
     {
-        var known = new RegionShard(shard, Layout.ReplicasOf(shard));
+        var known = new RegionShard(shard, Layout.ReplicaCountOf(shard));
         return node.Peek(shard) is not { Gate.HasData: true } replica ? known : known with
         {
             Applied = replica.Applied,
@@ -200,32 +213,38 @@ internal sealed class StandbyWatch(NodeCore node)
             LastUnchecked = IsHaltedOrVoting(replica) ? replica.Status().LastIndex
                 : IsVerified(replica) ? LogIndex.Zero
                 : replica.Gate.LastUnchecked,
-            Learners = [.. replica.Membership.Learners.Select(id => new ReplicaPlace(id, replica.PlaceOf(id)))],
-            Awaited = replica.Gate.Awaited is { } question && !IsHaltedOrVoting(replica)
-                ? (question.Shard, Questions.DeniedAt(question))
+            Learners = [.. replica.Membership.Learners.Select(id => new ReplicaLocation(id, replica.NodeOf(id)))],
+            Awaited = replica.Gate.PendingQuery is { } query && !IsHaltedOrVoting(replica)
+                ? (query.Shard, Queries.DeniedAt(query))
                 : default,
         };
     }
 
-    private CopyStage StageOf(ShardPlacements shard)
+    private StandbyReplicaStage StageOf(ShardPlacements shard)
     {
         Replica? replica = node.Find(shard.Shard);
-        if (replica is null || replica.Id != shard.On(Self)?.Replica) { return CopyStage.Copying; }
-        if (!replica.Gate.HasData) { return _empty.Contains(shard.Shard) ? CopyStage.Empty : CopyStage.Copying; }
-        double? files = replica.Volume is null ? 0 : node.VolumeHost.CopyLagOf(shard.Shard);
-        long allowed = IdleTime + (2 * Timeout);
-        bool isFresh = _shards.TryGetValue(shard.Shard, out var known) && known.FreshAt > node.Milliseconds - allowed;
-        bool isCurrent = isFresh && (replica.Volume is null ? IsVerified(replica) : 1000 * files < allowed);
-        return files is null ? CopyStage.Copying : isCurrent ? CopyStage.Current : CopyStage.Filled;
+        if (replica is null || replica.Id != shard.DesiredOn(Self)?.Replica) { return StandbyReplicaStage.Copying; }
+        if (!replica.Gate.HasData)
+        {
+            return _empty.Contains(shard.Shard) ? StandbyReplicaStage.Empty : StandbyReplicaStage.Copying;
+        }
+
+        double? fileLag = replica.Volume is null ? 0 : node.VolumeHost.StandbyLagOf(shard.Shard);
+        long maxLag = IdleTime + (2 * Timeout);
+        bool isFresh = _freshness.TryGetValue(shard.Shard, out var known) && known.FreshAt > node.Milliseconds - maxLag;
+        bool isCurrent = isFresh && (replica.Volume is null ? IsVerified(replica) : 1000 * fileLag < maxLag);
+        return fileLag is null
+            ? StandbyReplicaStage.Copying
+            : isCurrent ? StandbyReplicaStage.CaughtUp : StandbyReplicaStage.HasData;
     }
 
     private TimeSpan AgeOf(long time) =>
         time == Never ? TimeSpan.MaxValue : TimeSpan.FromMilliseconds(Math.Max(0, node.Milliseconds - time));
 
-    private void Rewound()
+    private void OnTruncated()
     {
-        Invariant.Holds(_rewinding > 0, $"a rewind ends although none is in progress");
-        if (--_rewinding == 0) { Record(new(StandbyState.Sealed)); }
+        Invariant.Holds(_pendingTruncations > 0, $"a rewind ends although none is in progress");
+        if (--_pendingTruncations == 0) { SaveState(new(StandbyState.Sealed)); }
     }
 
     // True if the replica cannot be sealed or verified: it is halted, or its shard still has voters in this region
@@ -233,148 +252,155 @@ internal sealed class StandbyWatch(NodeCore node)
     private bool IsHaltedOrVoting(Replica replica) =>
         replica.IsHalted || replica.IsVoter || replica.Members.NodesOfVoters.Any(node.Map.IsStandby);
 
-    private bool ListsGivenUp() => node.Map.Members.Any(member => node.GivenUpMembers.Contains(member.Node));
+    private bool MapListsLostMember() => node.Map.Members.Any(member => node.LostMembers.Contains(member.Node));
 
     private bool HasBegunSplit() =>
-        node.Keyspaces.All.Any(static keyspace => keyspace.Splitting is { Stage: SplitStage.Begun });
+        node.Keyspaces.All.Any(static keyspace => keyspace.ActiveSplit is { Stage: SplitStage.Begun });
 
-    private bool HasClusterRole(ReplicaPart part) =>
-        node.Map.Members.Any(member => member.Node == Self && member.Part == part);
+    private bool HasClusterRole(ReplicaRole part) =>
+        node.Map.Members.Any(member => member.Node == Self && member.Role == part);
 
     // The region is switched to distributing shards before this member registers, so that it is not assigned every
     // shard.
-    private void Enroll()
+    private void Register()
     {
-        if (_isEnrolling || node.Level < FeatureLevel.StandbyMembers || !HasClusterRole(ReplicaPart.Learner))
+        if (_isRegistering || node.Level < FeatureLevel.StandbyMembers || !HasClusterRole(ReplicaRole.Learner))
         {
             return;
         }
 
-        bool begins = !IsDistributed && node.Level >= FeatureLevel.DistributedStandby
+        bool enablesDistribution = !IsDistributed && node.Level >= FeatureLevel.DistributedStandby
             && node.Config.Placement!.DistributesStandby;
-        if (!begins && node.Map.IsStandby(Self)) { return; }
-        _isEnrolling = true;
-        node.ChangeMap(begins ? HostCommand.DistributeStandby : HostCommand.StandBy(Self), _ => _isEnrolling = false);
+        if (!enablesDistribution && node.Map.IsStandby(Self)) { return; }
+        _isRegistering = true;
+        node.ProposeMapChange(enablesDistribution ? HostCommand.DistributeStandby : HostCommand.MakeStandby(Self),
+            _ => _isRegistering = false);
     }
 
     private void Check()
     {
         // While the member replays the cluster group's log, the map may show an earlier role.
-        if (node.Find(ShardId.Cluster) is { } keeper && keeper.Status() is var map && map.Applied >= map.Commit)
+        if (node.Find(ShardId.Cluster) is { } mapReplica && mapReplica.Status() is var map && map.Applied >= map.Commit)
         {
             // Stay sealed until the recovery ends, because the planner recognizes a takeover by that state. It would
             // otherwise count the child of an unfinished split as lost.
-            if (_file.State == StandbyState.Sealed && (ListsGivenUp() || HasBegunSplit())) { return; }
-            bool isLeftOut = _file.State == StandbyState.Sealed && keeper.Peers.HearsLeader;
-            if (HasClusterRole(ReplicaPart.Voter)) { Record(default); }
-            else if (_file.State == StandbyState.None || isLeftOut) { Record(new(StandbyState.CatchingUp)); }
+            if (_file.State == StandbyState.Sealed && (MapListsLostMember() || HasBegunSplit())) { return; }
+            bool isLeftOut = _file.State == StandbyState.Sealed && mapReplica.Peers.HasLeaderContact;
+            if (HasClusterRole(ReplicaRole.Voter)) { SaveState(default); }
+            else if (_file.State == StandbyState.None || isLeftOut) { SaveState(new(StandbyState.CatchingUp)); }
         }
 
-        if (_file.State is StandbyState.None or StandbyState.Sealed || _rewinding > 0) { return; }
-        if (node.Map.IsStandby(Self)) { Enroll(); }
+        if (_file.State is StandbyState.None or StandbyState.Sealed || _pendingTruncations > 0) { return; }
+        if (node.Map.IsStandby(Self)) { Register(); }
         ShardId[] shards = Shards;
         bool isWaiting = Replicas.Any(static replica => replica.Gate.IsOverdue || replica.Gate.DelaysSnapshot);
-        Measure(shards, asksAll: !Verify(shards) || isWaiting);
+        MeasureLag(shards, readsAll: !Verify(shards) || isWaiting);
     }
 
     // Measures the lag. A completed ReadIndex round proves that the replica has every write from before the round
     // began.
-    private void Measure(ShardId[] shards, bool asksAll)
+    private void MeasureLag(ShardId[] shards, bool readsAll)
     {
         long now = node.Milliseconds;
-        long unknown = _shards.TryGetValue(ShardId.Cluster, out (long FreshAt, LogIndex) map) ? map.FreshAt : Never;
+        long defaultFreshAt =
+            _freshness.TryGetValue(ShardId.Cluster, out (long FreshAt, LogIndex) map) ? map.FreshAt : Never;
         SortedDictionary<ShardId, (long FreshAt, LogIndex Applied)> next = [];
         foreach (ShardId shard in shards)
         {
-            (long freshAt, LogIndex applied) = _shards.GetValueOrDefault(shard, (unknown, LogIndex.Zero));
+            (long freshAt, LogIndex applied) = _freshness.GetValueOrDefault(shard, (defaultFreshAt, LogIndex.Zero));
             if (node.Find(shard) is not { } replica)
             {
-                bool isElsewhere = IsDistributed && !node.Map.Wants(Self, shard);
-                next[shard] = isElsewhere ? (Never, LogIndex.Zero) : (freshAt, applied);
-                if (isElsewhere) { continue; }
-                node.Reconciler.Note(shard); // Its creation may be waiting for a split that a snapshot has skipped.
+                bool isRemote = IsDistributed && !node.Map.ShouldHost(Self, shard);
+                next[shard] = isRemote ? (Never, LogIndex.Zero) : (freshAt, applied);
+                if (isRemote) { continue; }
+                // Its creation may be waiting for a split that a snapshot has skipped.
+                node.Reconciler.ScheduleComparison(shard);
                 continue;
             }
 
             // A leader wakes its replicas before it writes, so a sleeping one is up to date as of the last frame from
             // the leader's node.
             long? provenAt = replica.IsAsleep
-                ? now - node.SystemLoop.Hearing.SilenceOf(replica.PlaceOf(replica.Leader))
-                : replica.LastServedRound?.AskedAt;
+                ? now - node.SystemLoop.Liveness.SilenceOf(replica.NodeOf(replica.Leader))
+                : replica.LastServedRound?.RequestedAt;
             freshAt = Math.Max(freshAt, provenAt ?? Never);
             next[shard] = (freshAt, replica.Applied);
-            if (asksAll || (!replica.IsAsleep && (replica.Applied != applied || freshAt < now - IdleTime)))
+            if (readsAll || (!replica.IsAsleep && (replica.Applied != applied || freshAt < now - IdleTime)))
             {
-                replica.Renew();
+                replica.RefreshReadProof();
             }
         }
 
-        _shards = next;
-        _freshAt = next.Where(one => !IsDistributed || one.Key == ShardId.Cluster || Layout.ReliesOn(Self, one.Key))
-            .Min(static one => one.Value.FreshAt);
+        _freshness = next;
+        _freshAt = next.Where(
+            entry => !IsDistributed || entry.Key == ShardId.Cluster || Layout.IsEstablishedOn(Self, entry.Key))
+            .Min(static entry => entry.Value.FreshAt);
     }
 
     // Returns true if the replicas are consistent across shards. A snapshot bypasses the dependency check, so after one
     // the member is consistent only once every shard has caught up with its leader.
     private bool Verify(ShardId[] shards)
     {
-        var consistent = new StandbyFile(StandbyState.Consistent, Generations())
+        var consistent = new StandbyFile(StandbyState.Consistent, GenerationsHash())
         {
-            Verified = IsDistributed ? string.Join(' ', Gated.Select(GenerationTextOf)) : "",
+            Verified = IsDistributed ? string.Join(' ', GatedReplicas.Select(GenerationTextOf)) : "",
         };
         if (_file == consistent) { return true; }
         bool isSame = _verifying.Generations == consistent.Generations && !Replicas.Any(IsHaltedOrVoting);
         _verifying = (consistent.Generations, isSame ? _verifying.Since ?? node.Milliseconds : null);
         if (!isSame) { _confirmed.Clear(); }
-        if (Gated.Any(static one => one.Gate.HasUnsavedCommit)) { return false; }
-        bool hasNoNewFiles = IsDistributed && (Survey() == StandbyState.Consistent || Gated.All(IsVerified));
-        if (hasNoNewFiles || shards.Count(HasCaughtUp) == shards.Length) { Record(consistent); }
+        if (GatedReplicas.Any(static replica => replica.Gate.HasUnsavedCommit)) { return false; }
+        bool hasNoNewFiles =
+            IsDistributed && (ReportedState() == StandbyState.Consistent || GatedReplicas.All(IsVerified));
+        if (hasNoNewFiles || shards.Count(HasCaughtUp) == shards.Length) { SaveState(consistent); }
         return _file == consistent;
     }
 
     // If the shard is on other members, this also asks them.
     private bool HasCaughtUp(ShardId shard)
     {
-        Replica? own = node.Find(shard);
-        if (!IsDistributed || own is { Gate.HasData: true })
+        Replica? local = node.Find(shard);
+        if (!IsDistributed || local is { Gate.HasData: true })
         {
-            return own is not null && (own.Volume is not null || own.LastServedRound?.AskedAt > _verifying.Since);
+            return local is not null
+                && (local.Volume is not null || local.LastServedRound?.RequestedAt > _verifying.Since);
         }
 
-        if (node.Keyspaces.RoleOf(shard).KeepsFiles) { return true; }
+        if (node.Keyspaces.RoleOf(shard).StoresFiles) { return true; }
         if (_verifying.Since is not { } since) { return false; }
-        var question = FactQuestion.CaughtUp(shard, node.Session, since);
-        if (!_confirmed.Contains(question)) { Questions.Ask(default, question); }
-        return _confirmed.Contains(question);
+        var query = DependencyQuery.CaughtUp(shard, node.Session, since);
+        if (!_confirmed.Contains(query)) { Queries.SendQuery(default, query); }
+        return _confirmed.Contains(query);
     }
 
-    private ulong Generations() => Gated.Aggregate(1UL, static (sum, one) => unchecked(sum + GenerationOf(one)));
+    private ulong GenerationsHash() =>
+        GatedReplicas.Aggregate(1UL, static (sum, replica) => unchecked(sum + GenerationOf(replica)));
 
-    private void Adopt(StandbyFile file)
+    private void SetState(StandbyFile file)
     {
         (_file, _verified) = (file, [.. file.Verified.Split(' ')]);
         node.Publish(node.View with { Standby = file.State, IsSealing = file.State == StandbyState.Sealed });
     }
 
     // Persists the state. If the write fails, the next check or recovery order tries again.
-    private void Record(StandbyFile file)
+    private void SaveState(StandbyFile file)
     {
         if (file == _file) { return; }
         try
         {
             file.Write(node.Files);
         }
-        catch (DiskException refusal) when (FileJob.IsSurvivable(refusal))
+        catch (DiskException error) when (FileJob.IsTransient(error))
         {
             return;
         }
 
-        if (file.State != StandbyState.Consistent) { (_shards, _verifying) = ([], default); }
-        Adopt(file);
+        if (file.State != StandbyState.Consistent) { (_freshness, _verifying) = ([], default); }
+        SetState(file);
 
         // A full member no longer waits to create a split's child from the parent's files, because the parent may now
         // delete those rows at once.
-        if (file.State == StandbyState.None) { Array.ForEach(Shards, node.Reconciler.Note); }
+        if (file.State == StandbyState.None) { Array.ForEach(Shards, node.Reconciler.ScheduleComparison); }
         node.Report(default, "standby-state", $"state={file.State.ToString().ToLowerInvariant()}");
     }
 }

@@ -8,40 +8,41 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class TakeoverWait(NodeCore node)
 {
-    private bool _isCleared;
+    private bool _isRuledOut;
     private LogIndex _changedAt; // The entry that last changed the standby members; zero once it is flushed.
 
     /// <summary>True while a takeover cannot be ruled out. Any one standby member can take over alone.</summary>
-    public bool IsPending => !_isCleared && !node.Map.IsStandby(node.Config.Node)
-        && StandbysOf(node.Map).Any(member => !node.Hears(member) && !node.GivenUpMembers.Contains(member));
+    public bool IsPending => !_isRuledOut && !node.Map.IsStandby(node.Config.Node)
+        && StandbysOf(node.Map).Any(member => !node.IsLive(member) && !node.LostMembers.Contains(member));
 
     // True if this member can tell others that no takeover has happened. A member whose map lists no standby members
     // has not waited for them, so it cannot.
-    private bool CanRuleOutTakeover => !node.IsHeldBack && !node.IsStopping && !node.Map.IsStandby(node.Config.Node)
+    private bool CanRuleOutTakeover => !node.IsCampaignBlocked && !node.IsStopping
+        && !node.Map.IsStandby(node.Config.Node)
         && StandbysOf(node.Map).Any();
 
     /// <summary>Ends the wait, because a running full member or the operator has ruled out a takeover.</summary>
-    public void Clear() => _isCleared = true;
+    public void RuleOutTakeover() => _isRuledOut = true;
 
     /// <summary>Queries all members, including those that have replied, because old replies prove nothing.</summary>
-    public void Ask()
+    public void QueryMembers()
     {
         foreach (Placement member in node.Map.Members.Where(member => member.Node != node.Config.Node))
         {
             ByteWriter frame = node.FrameTo(member.Node);
             if (node.Map.IsStandby(member.Node)) { PeerFrame.AddGreeting(frame, wantsAnswer: true); }
-            else { PeerFrame.AddClearance(frame, isRequest: true); }
+            else { PeerFrame.AddTakeoverCheck(frame, isRequest: true); }
         }
     }
 
     /// <summary>Answers a member that waits, if this one can rule out a takeover.</summary>
-    public void Answer(NodeId member)
+    public void ReplyTo(NodeId member)
     {
-        if (CanRuleOutTakeover) { PeerFrame.AddClearance(node.FrameTo(member), isRequest: false); }
+        if (CanRuleOutTakeover) { PeerFrame.AddTakeoverCheck(node.FrameTo(member), isRequest: false); }
     }
 
     /// <summary>Records a change of the standby members in a map that is about to be published.</summary>
-    public void MapChanges(ShardMap map)
+    public void OnMapChanging(ShardMap map)
     {
         if (ReferenceEquals(map.Placements?.Traits, node.Map.Placements?.Traits)) { return; }
         if (!StandbysOf(map).SequenceEqual(StandbysOf(node.Map))) { _changedAt = map.AsOf; }
@@ -53,9 +54,9 @@ internal sealed class TakeoverWait(NodeCore node)
     /// </summary>
     public void Tick()
     {
-        if (_changedAt == LogIndex.Zero || node.Find(ShardId.Cluster) is not { IsHalted: false } keeper) { return; }
-        if (keeper.Engine.Flushed.Index >= _changedAt) { _changedAt = LogIndex.Zero; }
-        else { keeper.RequestFlush(); }
+        if (_changedAt == LogIndex.Zero || node.Find(ShardId.Cluster) is not { IsHalted: false } mapReplica) { return; }
+        if (mapReplica.Engine.Flushed.Index >= _changedAt) { _changedAt = LogIndex.Zero; }
+        else { mapReplica.RequestFlush(); }
     }
 
     private static IEnumerable<NodeId> StandbysOf(ShardMap map) => map.Placements?.StandbyMembers ?? [];

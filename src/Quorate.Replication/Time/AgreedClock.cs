@@ -15,26 +15,26 @@ public sealed class AgreedClock
     private const long ToleranceMilliseconds = 100; // Clocks that differ by less agree.
     private const int DriftPerMille = 1;
 
-    private readonly IClockSurroundings _node;
+    private readonly IClockEnvironment _node;
     private readonly int _tickMilliseconds;
     private readonly int _timeoutTicks;
     private readonly Dictionary<NodeId, Reading> _readings = [];
     private NodeId[] _voters = [];
     private long _ticks;
-    private long _steady;
+    private long _monotonic;
     private long _wall;
     private long _base = long.MinValue;
 
     // A starting member waits one timeout for a majority, and up to five more while a reachable voter has not answered.
-    private int _startTicks;
-    private int _answerTicks;
+    private int _startupTicksLeft;
+    private int _answerTicksLeft;
     private long? _lastStamp;
-    private bool _isAsking;
+    private bool _hasPolled;
 
-    internal AgreedClock(IClockSurroundings node, int tickMilliseconds, int timeoutTicks)
+    internal AgreedClock(IClockEnvironment node, int tickMilliseconds, int timeoutTicks)
     {
         (_node, _tickMilliseconds, _timeoutTicks) = (node, tickMilliseconds, timeoutTicks);
-        (_startTicks, _answerTicks) = (timeoutTicks, 5 * timeoutTicks);
+        (_startupTicksLeft, _answerTicksLeft) = (timeoutTicks, 5 * timeoutTicks);
     }
 
     /// <summary>How far this member's wall clock is ahead of the agreed time, in milliseconds. Any thread.</summary>
@@ -44,10 +44,10 @@ public sealed class AgreedClock
     /// The latest Unix time in milliseconds that a majority of the voters' clocks has recently reached; 0 if too few
     /// have answered. Use it for decisions that must never be early. Any thread.
     /// </summary>
-    public long Reached { get; private set; }
+    public long MajorityReachedTime { get; private set; }
 
     /// <summary>The agreed Unix time in milliseconds, as of the last tick.</summary>
-    internal long Now => _ticks == 0 ? 0 : _steady + _base;
+    internal long Now => _ticks == 0 ? 0 : _monotonic + _base;
 
     /// <summary>
     /// True once a majority has agreed since the start. A log timestamp that is ahead of the agreed time is then known
@@ -58,123 +58,125 @@ public sealed class AgreedClock
     /// <summary>
     /// True while the first answers to its polls may still arrive. A leader appends no commands meanwhile.
     /// </summary>
-    internal bool IsStarting => !IsConfirmed && (_startTicks > 0 || ExpectsAnswer);
+    internal bool IsStarting => !IsConfirmed && (_startupTicksLeft > 0 || ExpectsAnswer);
 
     /// <summary>What the event loops need to timestamp entries.</summary>
     internal ClockState State => new(_ticks == 0 ? null : _base, IsConfirmed, IsStarting);
 
     private bool ExpectsAnswer =>
-        _answerTicks > 0 && _voters.Any(voter => _node.Hears(voter) && ReadingOf(voter) is null);
+        _answerTicksLeft > 0 && _voters.Any(voter => _node.IsReachable(voter) && ReadingOf(voter) is null);
 
     private long MaxAge => 2L * _timeoutTicks * _tickMilliseconds;
 
     private int Majority => (_voters.Length / 2) + 1;
 
-    private long OwnBase => _wall - _steady;
+    private long LocalBase => _wall - _monotonic;
 
     /// <summary>The agreed Unix time at a monotonic time; null before the first tick. Any thread.</summary>
-    public long? At(long steady) => _base is not long.MinValue and var known ? steady + known : null;
+    public long? At(long monotonic) => _base is not long.MinValue and var known ? monotonic + known : null;
 
     /// <summary>Records this member's clocks, polls the voters if that is due, and computes the agreed time.</summary>
     /// <param name="wall">The wall clock.</param>
-    /// <param name="steady">The monotonic clock.</param>
-    /// <param name="mayAsk">False while a member of an earlier release would not understand a poll.</param>
-    internal void Tick(long wall, long steady, bool mayAsk)
+    /// <param name="monotonic">The monotonic clock.</param>
+    /// <param name="canPoll">False while a member of an earlier release would not understand a poll.</param>
+    internal void Tick(long wall, long monotonic, bool canPoll)
     {
-        bool hasJumped = Math.Abs(wall - steady - OwnBase) > ToleranceMilliseconds;
-        (_wall, _steady) = (wall, steady);
+        bool hasJumped = Math.Abs(wall - monotonic - LocalBase) > ToleranceMilliseconds;
+        (_wall, _monotonic) = (wall, monotonic);
         _ticks++;
-        if (!mayAsk)
+        if (!canPoll)
         {
-            Publish(OwnBase);
+            Publish(LocalBase);
             return;
         }
 
         // If this clock has jumped, the others may have jumped with it.
         int period = Math.Max(1, _timeoutTicks / (IsConfirmed ? 2 : 10));
-        if (!_isAsking || hasJumped || _ticks % period == 0) { AskVoters(); }
-        if (_startTicks > 0) { _startTicks--; }
-        else if (IsStarting) { _answerTicks--; }
-        Decide();
+        if (!_hasPolled || hasJumped || _ticks % period == 0) { PollVoters(); }
+        if (_startupTicksLeft > 0) { _startupTicksLeft--; }
+        else if (IsStarting) { _answerTicksLeft--; }
+        ComputeAgreedTime();
     }
 
     /// <summary>Returns this member's answer to a poll.</summary>
-    internal ClockAnswer? AnswerTo(long asked) => _ticks == 0 ? null : new(asked, _wall, IsConfirmed ? Now : null);
+    internal ClockAnswer? AnswerTo(
+        long polledAt) => _ticks == 0 ? null : new(polledAt, _wall, IsConfirmed ? Now : null);
 
     /// <summary>Records a voter's answer.</summary>
-    internal void Heard(NodeId from, ClockAnswer answer)
+    internal void OnAnswer(NodeId from, ClockAnswer answer)
     {
-        long roundTrip = _steady - answer.Asked;
+        long roundTrip = _monotonic - answer.PolledAt;
         if (!_voters.Contains(from) || roundTrip < 0 || roundTrip > MaxAge) { return; }
 
         // The voter has read its clock between the poll and now. Both members know the time only to a tick.
-        long low = answer.Wall - _steady - _tickMilliseconds - 1;
-        long high = answer.Wall - answer.Asked + _tickMilliseconds + 1;
+        long low = answer.Wall - _monotonic - _tickMilliseconds - 1;
+        long high = answer.Wall - answer.PolledAt + _tickMilliseconds + 1;
         if (_readings.TryGetValue(from, out Reading old))
         {
-            if (answer.Asked < old.Answer.Asked) { return; }
+            if (answer.PolledAt < old.Answer.PolledAt) { return; }
 
             // A slow answer must not widen the bounds from a fast one, unless the clock has moved since.
-            long drift = 1 + ((_steady - old.HeardAt) * DriftPerMille / 1000);
-            (long keptLow, long keptHigh) = (Math.Max(low, old.Low - drift), Math.Min(high, old.High + drift));
-            if (keptLow <= keptHigh) { (low, high) = (keptLow, keptHigh); }
+            long drift = 1 + ((_monotonic - old.ReceivedAt) * DriftPerMille / 1000);
+            (long narrowedLow, long narrowedHigh) = (Math.Max(low, old.Low - drift), Math.Min(high, old.High + drift));
+            if (narrowedLow <= narrowedHigh) { (low, high) = (narrowedLow, narrowedHigh); }
         }
 
-        _readings[from] = new(low, high, answer, _steady);
-        Decide();
+        _readings[from] = new(low, high, answer, _monotonic);
+        ComputeAgreedTime();
     }
 
-    private void AskVoters()
+    private void PollVoters()
     {
-        _isAsking = true;
+        _hasPolled = true;
         _voters = [.. _node.Voters.Distinct()];
         foreach (NodeId voter in _voters)
         {
-            if (voter != _node.Self) { _node.Ask(voter, _steady); }
+            if (voter != _node.Self) { _node.SendPoll(voter, _monotonic); }
         }
     }
 
-    private void Decide()
+    private void ComputeAgreedTime()
     {
         Span<long> lows = stackalloc long[_voters.Length];
         Span<long> highs = stackalloc long[_voters.Length];
-        Span<long> shown = stackalloc long[_voters.Length];
-        int known = 0;
+        Span<long> wallTimes = stackalloc long[_voters.Length];
+        int readingCount = 0;
         foreach (NodeId voter in _voters)
         {
             if (ReadingOf(voter) is not { } reading) { continue; }
-            bool isFresh = _steady - reading.HeardAt <= MaxAge;
-            (lows[known], highs[known], shown[known]) = (reading.Low, reading.High, isFresh ? reading.Answer.Wall : 0);
-            known++;
+            bool isFresh = _monotonic - reading.ReceivedAt <= MaxAge;
+            (lows[readingCount], highs[readingCount], wallTimes[readingCount]) =
+                (reading.Low, reading.High, isFresh ? reading.Answer.Wall : 0);
+            readingCount++;
         }
 
-        if (known < Majority)
+        if (readingCount < Majority)
         {
-            Reached = 0;
-            Publish(LastAgreedBase(long.MinValue, long.MaxValue) ?? OwnBase);
+            MajorityReachedTime = 0;
+            Publish(LastAgreedBase(long.MinValue, long.MaxValue) ?? LocalBase);
             return;
         }
 
-        lows[..known].Sort();
-        highs[..known].Sort();
-        shown[..known].Sort();
-        Reached = Math.Max(0, shown[known - Majority]);
+        lows[..readingCount].Sort();
+        highs[..readingCount].Sort();
+        wallTimes[..readingCount].Sort();
+        MajorityReachedTime = Math.Max(0, wallTimes[readingCount - Majority]);
 
         // A majority is at or after the first bound, and a majority is at or before the second.
-        (long low, long high) = (lows[known - Majority], highs[Majority - 1]);
-        if (lows[Majority - 1] - highs[known - Majority] <= ToleranceMilliseconds)
+        (long low, long high) = (lows[readingCount - Majority], highs[Majority - 1]);
+        if (lows[Majority - 1] - highs[readingCount - Majority] <= ToleranceMilliseconds)
         {
             IsConfirmed = true;
-            Publish(OwnBase >= low && OwnBase <= high ? OwnBase : low + ((high - low) / 2));
+            Publish(LocalBase >= low && LocalBase <= high ? LocalBase : low + ((high - low) / 2));
             return;
         }
 
-        long earlier = (low + highs[known - Majority]) / 2;
-        Publish(LastAgreedBase(low, high) ?? Guess(earlier, later: (lows[Majority - 1] + high) / 2));
+        long earlier = (low + highs[readingCount - Majority]) / 2;
+        Publish(LastAgreedBase(low, high) ?? ChooseWithoutMajority(earlier, later: (lows[Majority - 1] + high) / 2));
     }
 
     private Reading? ReadingOf(NodeId voter) =>
-        voter == _node.Self ? new Reading(OwnBase, OwnBase, new(0, _wall, null), _steady)
+        voter == _node.Self ? new Reading(LocalBase, LocalBase, new(0, _wall, null), _monotonic)
         : _readings.TryGetValue(voter, out Reading reading) ? reading : null;
 
     // Without a majority that agrees, the last agreed time keeps running: this member's, or else a voter's.
@@ -192,29 +194,29 @@ public sealed class AgreedClock
     }
 
     // The earlier time is safer, because nothing expires early. But it is wrong if it precedes a stored timestamp.
-    private long Guess(long earlier, long later)
+    private long ChooseWithoutMajority(long earlier, long later)
     {
-        long stored = (_lastStamp ??= _node.LastStamp) - _steady - ToleranceMilliseconds;
+        long stored = (_lastStamp ??= _node.LastStamp) - _monotonic - ToleranceMilliseconds;
         return earlier < stored && later >= stored ? later : earlier;
     }
 
-    private void Publish(long agreedBase) => (_base, Offset) = (agreedBase, OwnBase - agreedBase);
+    private void Publish(long agreedBase) => (_base, Offset) = (agreedBase, LocalBase - agreedBase);
 
     // The base of a voter's clock lies between Low and High.
-    private readonly record struct Reading(long Low, long High, ClockAnswer Answer, long HeardAt)
+    private readonly record struct Reading(long Low, long High, ClockAnswer Answer, long ReceivedAt)
     {
         public long Middle => Low + ((High - Low) / 2);
     }
 }
 
 /// <summary>A voter's answer to a poll of the clocks. All times are in milliseconds.</summary>
-/// <param name="Asked">The monotonic time of the polling member, echoed from its poll.</param>
+/// <param name="PolledAt">The monotonic time of the polling member, echoed from its poll.</param>
 /// <param name="Wall">The voter's own wall clock.</param>
 /// <param name="Agreed">The agreed time; null if no majority has confirmed it to the voter.</param>
-internal readonly record struct ClockAnswer(long Asked, long Wall, long? Agreed);
+internal readonly record struct ClockAnswer(long PolledAt, long Wall, long? Agreed);
 
 /// <summary>What an <see cref="AgreedClock"/> needs of its member.</summary>
-internal interface IClockSurroundings
+internal interface IClockEnvironment
 {
     /// <summary>The member.</summary>
     NodeId Self { get; }
@@ -228,8 +230,8 @@ internal interface IClockSurroundings
     long LastStamp { get; }
 
     /// <summary>True if the voter has recently sent a frame.</summary>
-    bool Hears(NodeId voter);
+    bool IsReachable(NodeId voter);
 
     /// <summary>Sends a voter a poll, with this member's monotonic time.</summary>
-    void Ask(NodeId voter, long steady);
+    void SendPoll(NodeId voter, long monotonic);
 }

@@ -12,10 +12,10 @@ internal sealed class ReplicaCleanup(ShardLoop loop, Replica replica, ImmutableA
 {
     // The longest delay of a scheduled cleanup after its last step. The shard's clock advances only through entries, so
     // without this limit a failover would lose all the time for which an idle leader had appended none.
-    private const long MaxPause = TimeSpan.MillisecondsPerHour;
+    private const long MaxDelay = TimeSpan.MillisecondsPerHour;
 
     // When each cleanup last ran, or else when this replica first led, by the shard's clock.
-    private readonly long?[] _ranAt = new long?[cleanups.Length];
+    private readonly long?[] _lastRunTimes = new long?[cleanups.Length];
     private bool _isProposed;
 
     /// <summary>True if this replica leads, and has a step to propose or to wait for.</summary>
@@ -27,34 +27,35 @@ internal sealed class ReplicaCleanup(ShardLoop loop, Replica replica, ImmutableA
     /// <summary>Proposes the step that is due.</summary>
     public void Tick()
     {
-        if (_isProposed || FindDue() is not { } number) { return; }
+        if (_isProposed || FindDue() is not { } cleanupIndex) { return; }
         _isProposed = true;
-        ReadOnlyMemory<byte> command = HostCommand.CleanUp(number, cleanups[number].Position.Span);
+        ReadOnlyMemory<byte> command = HostCommand.CleanUp(cleanupIndex, cleanups[cleanupIndex].Position.Span);
         replica.Propose(new HostRequest(_ => _isProposed = false) { Shard = replica.Shard, Command = command });
     }
 
     /// <summary>Applies a host command if it is such a step.</summary>
     public void Apply(ReadOnlySpan<byte> command, long clock)
     {
-        if (HostCommand.ReadCleanUp(command) is not [var number, .. var position]) { return; }
-        if (number >= cleanups.Length || !replica.OwnsAllRows) { return; }
-        cleanups[number].Apply(position, clock, replica.Engine);
-        _ranAt[number] = clock;
+        if (HostCommand.ReadCleanUp(command) is not [var cleanupIndex, .. var position]) { return; }
+        if (cleanupIndex >= cleanups.Length || !replica.OwnsAllRows) { return; }
+        cleanups[cleanupIndex].Apply(position, clock, replica.Engine);
+        _lastRunTimes[cleanupIndex] = clock;
     }
 
     // The cleanup that has waited longest is next, so that a long pass delays no other.
-    private int? FindDue(long ahead = 0)
+    private int? FindDue(long lookaheadMilliseconds = 0)
     {
         if (replica.LeaderClock is null || replica.IsHalted || !replica.OwnsAllRows) { return null; }
         (long now, int? found) = (replica.ClockNow, null);
         for (int i = 0; i < cleanups.Length; i++)
         {
             Cleanup cleanup = cleanups[i];
-            long last = Math.Min(_ranAt[i] ?? now, now); // A restore may set the clock back.
-            _ranAt[i] = last;
+            long last = Math.Min(_lastRunTimes[i] ?? now, now); // A restore may set the clock back.
+            _lastRunTimes[i] = last;
             bool isDue = !cleanup.Position.IsEmpty
-                || (cleanup.Due is { } due && now + ahead >= Math.Clamp(due, last + cleanup.Interval, last + MaxPause));
-            if (isDue && (found is not { } other || last < _ranAt[other])) { found = i; }
+                || (cleanup.NextExpiry is { } due
+                    && now + lookaheadMilliseconds >= Math.Clamp(due, last + cleanup.Interval, last + MaxDelay));
+            if (isDue && (found is not { } other || last < _lastRunTimes[other])) { found = i; }
         }
 
         return loop.Level >= FeatureLevel.Cleanups ? found : null;

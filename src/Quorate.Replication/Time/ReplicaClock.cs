@@ -16,17 +16,17 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     private const long MaxStampLead = 1000;
 
     // Milliseconds. A shorter gap is not an outage, because a busy loop misses ticks too.
-    private const long MinPause = 500;
+    private const long MinOutage = 500;
 
     private long _appliedTick; // When the last entry was applied here.
 
     // For the last term that this replica has led: the ticks that it has counted, the ticks that its entries have
     // recorded, and the clock at the end of the inherited log, which is null until that log is applied.
     // Invariant: the term rises, and the recorded ticks never exceed the counted ones, so no interval counts twice.
-    private Term _ledTerm;
-    private long _ledTicks;
-    private long _sentTicks;
-    private long? _ledFrom;
+    private Term _leaderTerm;
+    private long _leaderTicks;
+    private long _recordedTicks;
+    private long? _termStartTime;
 
     private (Term Term, long Missed) _lastProposal;
     private (LogIndex End, long Since) _backlog; // These entries were committed by that tick.
@@ -37,11 +37,11 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     public long Applied { get; private set; }
 
     /// <summary>This replica's estimate of the shard's clock.</summary>
-    public long Estimate => OfLeader ?? (Applied + ((replica.Now - _appliedTick) * TickMilliseconds));
+    public long Estimate => LeaderTime ?? (Applied + ((replica.Now - _appliedTick) * TickMilliseconds));
 
     /// <summary>The current time; null unless this replica is the leader and has applied the inherited log.</summary>
-    public long? OfLeader => replica.Role == Role.Leader && replica.Term == _ledTerm && _ledFrom is { } from
-        ? from + (Math.Max(0, _ledTicks) * TickMilliseconds)
+    public long? LeaderTime => replica.Role == Role.Leader && replica.Term == _leaderTerm && _termStartTime is { } from
+        ? from + (Math.Max(0, _leaderTicks) * TickMilliseconds)
         : null;
 
     /// <summary>The timestamp of the last entry that this replica has appended.</summary>
@@ -55,7 +55,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// </summary>
     public long Outage => !machine.CountsOutages || replica.Loop.Level < FeatureLevel.CountedOutages ? 0
         : _lastProposal.Term != replica.Term ? (replica.Loop.Host.IsSkipping ? 0 : long.MaxValue)
-        : Missed - _lastProposal.Missed is > MinPause and long pause ? pause
+        : Missed - _lastProposal.Missed is > MinOutage and long pause ? pause
         : 0;
 
     /// <summary>
@@ -63,7 +63,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// meanwhile, because it would not record the outage.
     /// </summary>
     public bool AwaitsTick => machine.CountsOutages
-        && replica.Loop.TurnMilliseconds - replica.Loop.Milliseconds > MinPause + TickMilliseconds;
+        && replica.Loop.TurnMilliseconds - replica.Loop.Milliseconds > MinOutage + TickMilliseconds;
 
     private int TickMilliseconds => replica.Config.TickMilliseconds;
 
@@ -82,12 +82,12 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// </summary>
     public void Jump(long time)
     {
-        _ledFrom += time - Applied;
+        _termStartTime += time - Applied;
         Set(time);
     }
 
     /// <summary>Records the timestamps of the log, in order. A membership entry has none.</summary>
-    public void NoteStamp(HybridTime stamp)
+    public void ObserveStamp(HybridTime stamp)
     {
         if (stamp != default) { LastStamp = stamp; }
     }
@@ -96,11 +96,11 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     public HybridTime NextStamp(long now, bool isConfirmed) =>
         (isConfirmed && LastStamp.UnixMilliseconds - now > MaxStampLead ? default : LastStamp).Advance(now);
 
-    /// <summary>Advances the clock for a test; see <see cref="NodeCore.PassTime"/>.</summary>
+    /// <summary>Advances the clock for a test; see <see cref="NodeCore.AdvanceClock"/>.</summary>
     public bool PassTime(long until, long date)
     {
-        if (OfLeader is not { } clock) { return false; }
-        if (clock < until) { _ledTicks += (until - clock + TickMilliseconds - 1) / TickMilliseconds; }
+        if (LeaderTime is not { } clock) { return false; }
+        if (clock < until) { _leaderTicks += (until - clock + TickMilliseconds - 1) / TickMilliseconds; }
 
         // Only an entry carries both times to the state machine and to the next leader.
         WantsEntry |= Applied < until || replica.EntryMilliseconds < date;
@@ -108,18 +108,18 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     }
 
     /// <summary>Counts the ticks that the replica has slept through.</summary>
-    public void Slept(long ticks) => _ledTicks += ticks;
+    public void AddSleptTicks(long ticks) => _leaderTicks += ticks;
 
     /// <summary>Begins to count for the term that the replica leads.</summary>
     /// <returns>False if it counts for that term already.</returns>
     public bool BeginTerm()
     {
-        if (replica.Term == _ledTerm) { return false; }
-        Invariant.Holds(replica.Term > _ledTerm, $"it leads term {replica.Term} after {_ledTerm}");
-        _ledTerm = replica.Term;
-        _ledTicks = -1; // The first tick ends an interval that began before the replica led, so it does not count.
-        _sentTicks = 0;
-        _ledFrom = null;
+        if (replica.Term == _leaderTerm) { return false; }
+        Invariant.Holds(replica.Term > _leaderTerm, $"it leads term {replica.Term} after {_leaderTerm}");
+        _leaderTerm = replica.Term;
+        _leaderTicks = -1; // The first tick ends an interval that began before the replica led, so it does not count.
+        _recordedTicks = 0;
+        _termStartTime = null;
         _timerIndex = LogIndex.Zero;
         WantsEntry = false;
         _isTimerDue = false;
@@ -127,9 +127,9 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     }
 
     /// <summary>Starts the leader's clock once the empty entry that begins its term is applied.</summary>
-    public void TermApplied(Term term)
+    public void OnTermStartApplied(Term term)
     {
-        if (replica.Role == Role.Leader && term == _ledTerm) { _ledFrom = Applied; }
+        if (replica.Role == Role.Leader && term == _leaderTerm) { _termStartTime = Applied; }
     }
 
     /// <summary>
@@ -137,18 +137,18 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// have been made up to a tick after the time that it carried.
     /// </summary>
     public (long Elapsed, long Due) TimeForEntry(bool withTimer) => (
-        Math.Max(0, _ledTicks - _sentTicks) * TickMilliseconds,
-        withTimer && _isTimerDue && OfLeader is { } clock ? clock - TickMilliseconds : 0);
+        Math.Max(0, _leaderTicks - _recordedTicks) * TickMilliseconds,
+        withTimer && _isTimerDue && LeaderTime is { } clock ? clock - TickMilliseconds : 0);
 
     /// <summary>The leader has appended an entry with the times of <see cref="TimeForEntry"/>.</summary>
-    public void Proposed(LogIndex index, HybridTime stamp, bool withTimer)
+    public void OnProposed(LogIndex index, HybridTime stamp, bool withTimer)
     {
         Invariant.Holds(
-            _ledTerm == replica.Term && _sentTicks >= 0 && _sentTicks <= Math.Max(0, _ledTicks),
-            $"term {replica.Term} has recorded {_sentTicks} of the {_ledTicks} ticks of term {_ledTerm}");
+            _leaderTerm == replica.Term && _recordedTicks >= 0 && _recordedTicks <= Math.Max(0, _leaderTicks),
+            $"term {replica.Term} has recorded {_recordedTicks} of the {_leaderTicks} ticks of term {_leaderTerm}");
         LastStamp = stamp;
         _lastProposal = (replica.Term, Missed);
-        _sentTicks = Math.Max(0, _ledTicks);
+        _recordedTicks = Math.Max(0, _leaderTicks);
         if (!withTimer) { return; }
         if (WantsEntry) { _timerIndex = index; }
         WantsEntry = false;
@@ -181,11 +181,11 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         // entries.
         if (replica.Applied >= _backlog.End || commit < _backlog.End) { _backlog = (commit, replica.Now); }
         bool isBehind = replica.Now - _backlog.Since > replica.Config.Raft.ElectionTicks / 2;
-        if (!isBehind || machine.CountsOutages) { _ledTicks++; }
-        if (machine.NextDeadline is not { } deadline || OfLeader is not { } clock) { return; }
+        if (!isBehind || machine.CountsOutages) { _leaderTicks++; }
+        if (machine.NextDeadline is not { } deadline || LeaderTime is not { } clock) { return; }
         if (replica.Applied < _timerIndex) { return; }
         _isTimerDue = clock - TickMilliseconds >= deadline;
-        WantsEntry = _isTimerDue || _ledTicks - _sentTicks >= replica.Config.Raft.ElectionTicks;
+        WantsEntry = _isTimerDue || _leaderTicks - _recordedTicks >= replica.Config.Raft.ElectionTicks;
         WantsEntry |= Outage > 0; // A deadline may have passed during the outage.
     }
 }

@@ -16,15 +16,15 @@ public static class ShardClock
         if (!entries.SeekLast()) { return 0; }
         var last = new AppliedRecord(entries.Value);
         while (last.TryNext(out _, out _, out _, out _)) { }
-        return last.End(out _) ?? 0;
+        return last.ReadClock(out _) ?? 0;
     }
 
     /// <summary>
     /// The Unix time that the shard's <see cref="HistoryEpoch"/>, the period since its last restore or recovery, has
     /// reached by this clock; 0 if there was neither.
     /// </summary>
-    public static long EpochReached(IStoreReader view) =>
+    public static long ReadEpochTime(IStoreReader view) =>
         HistoryEpoch.Read(view) is { IsFirst: false } epoch
-            ? epoch.ReachedAt(Read(view))
-            : HistoryEpoch.ReadDue(view) ?? 0;
+            ? epoch.MinUnixTimeAt(Read(view))
+            : HistoryEpoch.ReadPending(view) ?? 0;
 }

@@ -14,7 +14,7 @@ internal readonly record struct QueuedCommand(ulong Session, ulong Sequence, Log
     /// The sequence number of the command that must precede it in the log: 0 if none must, null if the command has no
     /// order. The entry does not store it.
     /// </summary>
-    public ulong? After { get; init; }
+    public ulong? Predecessor { get; init; }
 }
 
 /// <summary>
@@ -39,27 +39,27 @@ internal static class EntryPayload
     /// <summary>The maximum size of a command's header.</summary>
     public const int CommandOverhead = 8 + 10 + 10 + 5;
 
-    public static void Begin(
-        ByteWriter writer, HybridTime stamp, long elapsed, long due, int level, int count, long outage = 0)
+    public static void WriteHeader(
+        ByteWriter writer, HybridTime stamp, long elapsed, long timerTime, int level, int count, long outage = 0)
     {
         byte version = outage > 0 ? VersionWithOutage : level == FeatureLevel.First ? VersionWithoutLevel : Version;
         writer.U8(version);
         writer.U64(stamp.Value);
         writer.VarUInt((ulong)elapsed);
-        writer.VarUInt((ulong)due);
+        writer.VarUInt((ulong)timerTime);
         if (version >= Version) { writer.VarUInt((ulong)level); }
         if (outage > 0) { writer.VarUInt((ulong)outage); }
         writer.VarUInt((ulong)count);
     }
 
-    public static void Add(ByteWriter writer, in QueuedCommand command)
+    public static void WriteCommand(ByteWriter writer, in QueuedCommand command)
     {
-        AddHead(writer, command);
+        WriteCommandHeader(writer, command);
         writer.Raw(command.Command.Span);
     }
 
     /// <summary>Writes what precedes the command's own bytes.</summary>
-    public static void AddHead(ByteWriter writer, in QueuedCommand command)
+    public static void WriteCommandHeader(ByteWriter writer, in QueuedCommand command)
     {
         writer.U64(command.Session);
         writer.VarUInt(command.Sequence);
@@ -67,14 +67,14 @@ internal static class EntryPayload
         writer.VarUInt((ulong)command.Command.Length);
     }
 
-    /// <summary>The number of bytes that <see cref="Add"/> writes.</summary>
+    /// <summary>The number of bytes that <see cref="WriteCommand"/> writes.</summary>
     public static int SizeOf(in QueuedCommand command) =>
         sizeof(ulong) + VarIntBytes(command.Sequence) + VarIntBytes(command.FirstIndex.Value)
         + VarIntBytes((ulong)command.Command.Length) + command.Command.Length;
 
     private static int VarIntBytes(ulong value) => (BitOperations.Log2(value) / 7) + 1;
 
-    private static bool IsKnown(byte version) => version is VersionWithoutLevel or Version or VersionWithOutage;
+    private static bool IsKnownVersion(byte version) => version is VersionWithoutLevel or Version or VersionWithOutage;
 
     /// <summary>Reads a payload that a leader has built. An unreadable one means a bug or a newer format.</summary>
     public ref struct Reader
@@ -87,12 +87,12 @@ internal static class EntryPayload
             byte version = _reader.U8();
             Stamp = new(_reader.U64());
             Elapsed = (long)_reader.VarUInt();
-            Due = (long)_reader.VarUInt();
+            TimerTime = (long)_reader.VarUInt();
             Level = version >= Version ? _reader.Count(int.MaxValue) : FeatureLevel.First;
             Outage = version == VersionWithOutage ? (long)_reader.VarUInt() : 0;
             Remaining = _reader.Count(payload.Length);
             Invariant.Holds(
-                !_reader.Failed && IsKnown(version) && Level <= FeatureLevel.Newest,
+                !_reader.Failed && IsKnownVersion(version) && Level <= FeatureLevel.Newest,
                 $"entry of {payload.Length} bytes, version {version}, level {Level}; this build knows levels up to {FeatureLevel.Newest}: use the newer one");
         }
 
@@ -100,7 +100,7 @@ internal static class EntryPayload
 
         public long Elapsed { get; }
 
-        public long Due { get; }
+        public long TimerTime { get; }
 
         public int Level { get; }
 

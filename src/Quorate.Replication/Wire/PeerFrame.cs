@@ -67,7 +67,7 @@ internal enum PeerItem : byte
     Clearance = 15,
 
     /// <summary>
-    /// A <see cref="FactQuestion"/>, which asks whether another shard has applied an entry or transaction step that a
+    /// A <see cref="DependencyQuery"/>, which asks whether another shard has applied an entry or transaction step that a
     /// local entry depends on, or its answer. It is sent between standby members, once
     /// <see cref="PlacementTable.DistributesStandby"/> is set. Body: message type u8 | shard varuint | the fact: entry
     /// u64, transaction step u8, driver u64, sequence u64 | in a negative answer, the applied index varuint.
@@ -84,7 +84,7 @@ internal enum PeerItem : byte
 /// <param name="Shard">The shard.</param>
 /// <param name="Term">The member's term. A leader of another term refuses the commands.</param>
 /// <param name="Session">The member's session.</param>
-/// <param name="GivenUp">See <see cref="PendingRequests.GivenUp"/>.</param>
+/// <param name="GivenUp">See <see cref="PendingRequests.ExpiredThrough"/>.</param>
 internal readonly record struct ForwardHeader(ShardId Shard, Term Term, ulong Session, ulong GivenUp);
 
 /// <summary>
@@ -128,7 +128,7 @@ internal static class PeerFrame
     private const long MaxTime = 1L << 47; // It fits into a timestamp, and no sum of times overflows.
 
     /// <summary>Reads the id of the sender's data directory.</summary>
-    public static ulong DirectoryOf(ReadOnlySpan<byte> frame) => BinaryPrimitives.ReadUInt64LittleEndian(frame);
+    public static ulong ReadDirectoryId(ReadOnlySpan<byte> frame) => BinaryPrimitives.ReadUInt64LittleEndian(frame);
 
     /// <summary>The shard whose replica an item is for; null if the item is for the member.</summary>
     public static ShardId? ShardOf(PeerItem item, ReadOnlySpan<byte> body)
@@ -142,21 +142,22 @@ internal static class PeerFrame
 
     public static void AddGreeting(ByteWriter frame, bool wantsAnswer)
     {
-        int start = Begin(frame, PeerItem.Greeting);
+        int start = BeginItem(frame, PeerItem.Greeting);
         frame.U8(wantsAnswer ? (byte)1 : (byte)0);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
-    public static void AddClearance(ByteWriter frame, bool isRequest)
+    public static void AddTakeoverCheck(ByteWriter frame, bool isRequest)
     {
-        int start = Begin(frame, PeerItem.Clearance);
+        int start = BeginItem(frame, PeerItem.Clearance);
         frame.Bool(isRequest);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
-    public static void AddQuestion(ByteWriter frame, QuestionStep step, FactQuestion question, LogIndex applied)
+    public static void AddDependencyQuery(
+        ByteWriter frame, QueryMessageType step, DependencyQuery question, LogIndex applied)
     {
-        int start = Begin(frame, PeerItem.Question);
+        int start = BeginItem(frame, PeerItem.Question);
         frame.U8((byte)step);
         frame.VarUInt(question.Shard.Value);
         frame.U64(question.Fact.Applied.Value);
@@ -164,125 +165,127 @@ internal static class PeerFrame
         frame.U64(question.Fact.Driver);
         frame.U64(question.Fact.Sequence);
         frame.VarUInt(applied.Value);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
-    public static (QuestionStep Step, FactQuestion Question, LogIndex Applied)? ReadQuestion(ReadOnlySpan<byte> body)
+    public static (QueryMessageType Step, DependencyQuery Question, LogIndex Applied)? ReadDependencyQuery(
+        ReadOnlySpan<byte> body)
     {
         var reader = new ByteReader(body);
-        var step = (QuestionStep)reader.Count((int)QuestionStep.NotYet);
+        var step = (QueryMessageType)reader.Count((int)QueryMessageType.NotYet);
         var question =
-            new FactQuestion(new(reader.VarUInt()), new(new(reader.U64()), reader.U8(), reader.U64(), reader.U64()));
+            new DependencyQuery(new(reader.VarUInt()), new(new(reader.U64()), reader.U8(), reader.U64(), reader.U64()));
         var applied = new LogIndex(reader.VarUInt());
         return reader.AtEnd ? (step, question, applied) : null;
     }
 
-    public static void AddCopies(ByteWriter frame, IReadOnlyDictionary<ShardId, StandbyCopy> copies)
+    public static void AddStandbyReplicas(ByteWriter frame, IReadOnlyDictionary<ShardId, StandbyReplicaStatus> replicas)
     {
-        int start = Begin(frame, PeerItem.StandbyCopies);
-        frame.VarUInt((ulong)copies.Count);
-        foreach ((ShardId shard, StandbyCopy copy) in copies)
+        int start = BeginItem(frame, PeerItem.StandbyCopies);
+        frame.VarUInt((ulong)replicas.Count);
+        foreach ((ShardId shard, StandbyReplicaStatus replica) in replicas)
         {
             frame.VarUInt(shard.Value);
-            frame.VarUInt(copy.WantedAt.Value);
-            frame.U8((byte)copy.Stage);
+            frame.VarUInt(replica.DesiredAt.Value);
+            frame.U8((byte)replica.Stage);
         }
 
-        End(frame, start);
+        EndItem(frame, start);
     }
 
-    public static Dictionary<ShardId, StandbyCopy>? ReadCopies(ReadOnlySpan<byte> body)
+    public static Dictionary<ShardId, StandbyReplicaStatus>? ReadStandbyReplicas(ReadOnlySpan<byte> body)
     {
         var reader = new ByteReader(body);
-        Dictionary<ShardId, StandbyCopy> copies = [];
-        for (int left = reader.Count(reader.Remaining); left > 0; left--)
+        Dictionary<ShardId, StandbyReplicaStatus> replicas = [];
+        for (int remaining = reader.Count(reader.Remaining); remaining > 0; remaining--)
         {
-            copies[new(reader.VarUInt())] = new(new(reader.VarUInt()), (CopyStage)reader.Count((int)CopyStage.Current));
+            replicas[new(reader.VarUInt())] =
+                new(new(reader.VarUInt()), (StandbyReplicaStage)reader.Count((int)StandbyReplicaStage.CaughtUp));
         }
 
-        return reader.AtEnd ? copies : null;
+        return reader.AtEnd ? replicas : null;
     }
 
     public static void AddLoad(ByteWriter frame, NodeLoad load)
     {
-        int start = Begin(frame, PeerItem.Load);
+        int start = BeginItem(frame, PeerItem.Load);
         load.Write(frame);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
-    public static void AddLeadElsewhere(ByteWriter frame, ShardId shard, NodeId to)
+    public static void AddTransferRequest(ByteWriter frame, ShardId shard, NodeId to)
     {
-        int start = Begin(frame, PeerItem.LeadElsewhere);
+        int start = BeginItem(frame, PeerItem.LeadElsewhere);
         frame.VarUInt(shard.Value);
         frame.U64(to.Value);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
-    public static bool TryReadLeadElsewhere(ReadOnlySpan<byte> body, out ShardId shard, out NodeId to)
+    public static bool TryReadTransferRequest(ReadOnlySpan<byte> body, out ShardId shard, out NodeId to)
     {
         var reader = new ByteReader(body);
         (shard, to) = (new(reader.VarUInt()), new(reader.U64()));
         return reader.AtEnd;
     }
 
-    public static void AddDisowned(ByteWriter frame, ulong directory)
+    public static void AddDirectoryMismatch(ByteWriter frame, ulong directoryId)
     {
-        int start = Begin(frame, PeerItem.Disowned);
-        frame.U64(directory);
-        End(frame, start);
+        int start = BeginItem(frame, PeerItem.Disowned);
+        frame.U64(directoryId);
+        EndItem(frame, start);
     }
 
-    public static bool TryReadDisowned(ReadOnlySpan<byte> body, out ulong directory)
+    public static bool TryReadDirectoryMismatch(ReadOnlySpan<byte> body, out ulong directoryId)
     {
         var reader = new ByteReader(body);
-        directory = reader.U64();
+        directoryId = reader.U64();
         return reader.AtEnd;
     }
 
-    public static void AddGivenUp(ByteWriter frame, ImmutableArray<NodeId> members)
+    public static void AddLostMembers(ByteWriter frame, ImmutableArray<NodeId> members)
     {
-        int start = Begin(frame, PeerItem.GivenUp);
+        int start = BeginItem(frame, PeerItem.GivenUp);
         RecoveryCodec.Write(frame, members);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
-    public static bool TryReadGivenUp(ReadOnlySpan<byte> body, out ImmutableArray<NodeId> members)
+    public static bool TryReadLostMembers(ReadOnlySpan<byte> body, out ImmutableArray<NodeId> members)
     {
         var reader = new ByteReader(body);
         members = RecoveryCodec.ReadNodes(ref reader);
         return reader.AtEnd;
     }
 
-    public static void AddClockQuestion(ByteWriter frame, long steady)
+    public static void AddClockQuestion(ByteWriter frame, long monotonic)
     {
-        int start = Begin(frame, PeerItem.ClockQuestion);
-        frame.VarInt(steady);
-        End(frame, start);
+        int start = BeginItem(frame, PeerItem.ClockQuestion);
+        frame.VarInt(monotonic);
+        EndItem(frame, start);
     }
 
-    public static bool TryReadClockQuestion(ReadOnlySpan<byte> body, out long steady)
+    public static bool TryReadClockQuestion(ReadOnlySpan<byte> body, out long monotonic)
     {
         var reader = new ByteReader(body);
-        steady = reader.VarInt();
+        monotonic = reader.VarInt();
         return reader.AtEnd;
     }
 
     public static void AddClockAnswer(ByteWriter frame, ClockAnswer answer)
     {
-        int start = Begin(frame, PeerItem.ClockAnswer);
-        frame.VarInt(answer.Asked);
+        int start = BeginItem(frame, PeerItem.ClockAnswer);
+        frame.VarInt(answer.PolledAt);
         frame.VarInt(answer.Wall);
         frame.Bool(answer.Agreed is not null);
         frame.VarInt(answer.Agreed ?? 0);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
     public static bool TryReadClockAnswer(ReadOnlySpan<byte> body, out ClockAnswer answer)
     {
         var reader = new ByteReader(body);
-        (long asked, long wall, bool hasAgreed) = (ReadTime(ref reader), ReadTime(ref reader), reader.U8() != 0);
+        (long polledAt, long wall, bool hasAgreed) = (ReadTime(ref reader), ReadTime(ref reader), reader.U8() != 0);
         long agreed = ReadTime(ref reader);
-        answer = new(asked, wall, hasAgreed ? agreed : null);
+        answer = new(polledAt, wall, hasAgreed ? agreed : null);
         return reader.AtEnd;
 
         static long ReadTime(ref ByteReader from) => Math.Clamp(from.VarInt(), -MaxTime, MaxTime);
@@ -290,19 +293,19 @@ internal static class PeerFrame
 
     public static void AddRaft(ByteWriter frame, RaftMessage message)
     {
-        int start = Begin(frame, PeerItem.Raft);
+        int start = BeginItem(frame, PeerItem.Raft);
         RaftMessageCodec.Encode(message, frame);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
     public static void AddForward(ByteWriter frame, ShardId shard, ReadOnlySpan<QueuedCommand> commands, int level)
     {
-        int start = Begin(frame, PeerItem.Forward);
+        int start = BeginItem(frame, PeerItem.Forward);
         frame.VarUInt(shard.Value);
         frame.VarUInt((ulong)commands.Length);
-        foreach (ref readonly QueuedCommand command in commands) { EntryPayload.Add(frame, command); }
+        foreach (ref readonly QueuedCommand command in commands) { EntryPayload.WriteCommand(frame, command); }
         LevelSuffix.Write(frame, level);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
     public static bool TryReadForward(
@@ -316,7 +319,7 @@ internal static class PeerFrame
     public static void AddOrderedForward(
         ByteWriter frame, ForwardHeader header, ReadOnlySpan<QueuedCommand> commands, int level)
     {
-        int start = Begin(frame, PeerItem.OrderedForward);
+        int start = BeginItem(frame, PeerItem.OrderedForward);
         frame.VarUInt(header.Shard.Value);
         frame.VarUInt(header.Term.Value);
         frame.U64(header.Session);
@@ -324,12 +327,12 @@ internal static class PeerFrame
         frame.VarUInt((ulong)commands.Length);
         foreach (ref readonly QueuedCommand command in commands)
         {
-            EntryPayload.Add(frame, command);
-            frame.VarUInt(command.After + 1 ?? 0);
+            EntryPayload.WriteCommand(frame, command);
+            frame.VarUInt(command.Predecessor + 1 ?? 0);
         }
 
         LevelSuffix.Write(frame, level);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
     public static bool TryReadOrderedForward(
@@ -354,7 +357,7 @@ internal static class PeerFrame
             if (firstIndex.Value >= RaftMessageCodec.MaxNumber) { return false; }
             var command = new QueuedCommand(session, sequence, firstIndex, body.Slice(reader.Offset - length, length));
             ulong after = withOrder ? reader.VarUInt() : 0;
-            commands.Add(after == 0 ? command : command with { After = after - 1 });
+            commands.Add(after == 0 ? command : command with { Predecessor = after - 1 });
         }
 
         return LevelSuffix.TryRead(ref reader, out level);
@@ -362,11 +365,11 @@ internal static class PeerFrame
 
     public static void AddForwardRefused(ByteWriter frame, ShardId shard, ReadOnlySpan<ulong> sequences)
     {
-        int start = Begin(frame, PeerItem.ForwardRefused);
+        int start = BeginItem(frame, PeerItem.ForwardRefused);
         frame.VarUInt(shard.Value);
         frame.VarUInt((ulong)sequences.Length);
         foreach (ulong sequence in sequences) { frame.VarUInt(sequence); }
-        End(frame, start);
+        EndItem(frame, start);
     }
 
     public static bool TryReadForwardRefused(ReadOnlySpan<byte> body, out ShardId shard, List<ulong> sequences)
@@ -380,7 +383,7 @@ internal static class PeerFrame
 
     public static void AddOffer(ByteWriter frame, SnapshotOffer offer)
     {
-        int start = Begin(frame, PeerItem.SnapshotOffer);
+        int start = BeginItem(frame, PeerItem.SnapshotOffer);
         frame.VarUInt(offer.Shard.Value);
         frame.VarUInt((ulong)offer.Machine);
         frame.U64(offer.From.Value);
@@ -397,7 +400,7 @@ internal static class PeerFrame
         }
 
         frame.Bytes(offer.Manifest.Span);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
     public static bool TryReadOffer(ReadOnlySpan<byte> body, out SnapshotOffer? offer)
@@ -431,12 +434,12 @@ internal static class PeerFrame
 
     public static void AddChunk(ByteWriter frame, in SnapshotChunk chunk)
     {
-        int start = Begin(frame, PeerItem.SnapshotChunk);
+        int start = BeginItem(frame, PeerItem.SnapshotChunk);
         frame.VarUInt(chunk.Shard.Value);
         frame.U64(chunk.Stream);
         frame.VarUInt((ulong)chunk.Offset);
         frame.Bytes(chunk.Bytes.Span);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
     public static bool TryReadChunk(ReadOnlyMemory<byte> body, out SnapshotChunk chunk)
@@ -455,12 +458,12 @@ internal static class PeerFrame
 
     public static void AddProgress(ByteWriter frame, in SnapshotProgress progress)
     {
-        int start = Begin(frame, PeerItem.SnapshotProgress);
+        int start = BeginItem(frame, PeerItem.SnapshotProgress);
         frame.VarUInt(progress.Shard.Value);
         frame.U64(progress.Stream);
         frame.U8((byte)progress.State);
         frame.VarUInt((ulong)progress.Offset);
-        End(frame, start);
+        EndItem(frame, start);
     }
 
     public static bool TryReadProgress(ReadOnlySpan<byte> body, out SnapshotProgress progress)
@@ -493,14 +496,14 @@ internal static class PeerFrame
         name.Length is > 0 and <= 64 && name[0] != '.' &&
         name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
 
-    private static int Begin(ByteWriter frame, PeerItem item)
+    private static int BeginItem(ByteWriter frame, PeerItem item)
     {
         frame.U8((byte)item);
         frame.U32(0);
         return frame.Length;
     }
 
-    private static void End(ByteWriter frame, int start)
+    private static void EndItem(ByteWriter frame, int start)
     {
         uint length = (uint)(frame.Length - start);
         BinaryPrimitives.WriteUInt32LittleEndian(frame.Patch(start - 4, 4), length);

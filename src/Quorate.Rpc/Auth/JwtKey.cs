@@ -95,7 +95,7 @@ public sealed class JwtKey : IDisposable
 
     private static AsymmetricAlgorithm Read(string method, byte[] file, string name)
     {
-        string pem = SavedText.ToPem(file);
+        string pem = TextFileDecoder.ToPem(file);
         bool isCurve = method[0] == 'E';
         try
         {

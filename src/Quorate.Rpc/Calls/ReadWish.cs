@@ -61,8 +61,8 @@ internal sealed class ReadWish
             null => "",
             { Kind: ReadKind.Linearizable } => "level=linearizable; ",
             { Kind: ReadKind.Session } => "level=session; ",
-            { Kind: ReadKind.Bounded, Behind: var age } => string.Create(CultureInfo.InvariantCulture, $"level=bounded; age-ms={age}; "),
-            { Kind: ReadKind.BoundedEntries, Behind: var entries } => string.Create(CultureInfo.InvariantCulture, $"level=bounded; entries={entries}; "),
+            { Kind: ReadKind.Bounded, Staleness: var age } => string.Create(CultureInfo.InvariantCulture, $"level=bounded; age-ms={age}; "),
+            { Kind: ReadKind.BoundedEntries, Staleness: var entries } => string.Create(CultureInfo.InvariantCulture, $"level=bounded; entries={entries}; "),
             _ => "level=any; ",
         };
         string token = revision == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"; token={shard.Value}:{revision}");

@@ -111,14 +111,14 @@ internal sealed class UnaryRoute(
 
         if (isWhole && direct is not null)
         {
-            DoorThread.HasMore = othersWait;
+            DoorThread.HasMoreRequests = othersWait;
             try
             {
                 if (direct.TryStart(this, stream, message)) { return; }
             }
             finally
             {
-                DoorThread.HasMore = false;
+                DoorThread.HasMoreRequests = false;
             }
         }
 
@@ -131,9 +131,9 @@ internal sealed class UnaryRoute(
             return;
         }
 
-        DoorThread.HasMore = othersWait;
+        DoorThread.HasMoreRequests = othersWait;
         try { _ = ServeAsync(stream, read); }
-        finally { DoorThread.HasMore = false; }
+        finally { DoorThread.HasMoreRequests = false; }
     }
 
     // What is served on the connection's own thread: it waits for others, or takes some microseconds.

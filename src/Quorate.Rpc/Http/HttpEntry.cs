@@ -99,7 +99,8 @@ internal sealed class HttpEntry(DoorHost host, IHttp2Server server, ConnectionLi
     {
         CancellationToken stops =
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
-        CancellationTokenSource patience = host.Options.Time.Connections.Limit(host.Options.FirstBytesTimeout, stops);
+        CancellationTokenSource patience =
+            host.Options.Time.Connections.CreateTimeout(host.Options.FirstBytesTimeout, stops);
         return patience;
     }
 

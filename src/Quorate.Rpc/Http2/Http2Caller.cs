@@ -494,7 +494,7 @@ internal sealed class Http2Caller : IAsyncDisposable
         try
         {
             _output.Write(_frames.Written);
-            _frames.Clear(maxKept: CreditBytes);
+            _frames.Clear(maxRetainedBytes: CreditBytes);
             ValueTask<FlushResult> flush = _output.FlushAsync();
             if (flush.IsCompletedSuccessfully)
             {

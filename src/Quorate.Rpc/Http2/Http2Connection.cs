@@ -260,7 +260,7 @@ internal sealed partial class Http2Connection
     {
         Span<byte> header = stackalloc byte[Http2.HeaderBytes];
         _batchThread = Environment.CurrentManagedThreadId;
-        ProposalBurst.Begin();
+        ProposalBatcher.Begin();
         try
         {
             while (buffer.Length >= Http2.HeaderBytes)
@@ -277,7 +277,7 @@ internal sealed partial class Http2Connection
         }
         finally
         {
-            ProposalBurst.End();
+            ProposalBatcher.End();
             _batchThread = 0;
             lock (_gate)
             {

@@ -41,7 +41,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
         DoorHost host)
     {
         int maxMessageBytes = options.MaxRequestBytes + KeyspaceDoor.OverheadBytes;
-        _router = options.Node.Calls is { } calls
+        _router = options.Node.CallConnections is { } calls
             ? new(options.Node, services.Rpcs, calls, host, this, maxMessageBytes, reportBug, options.Memory)
             : null;
         Forwarding = _router is null ? null : new(_router, options.Node, host);
@@ -171,14 +171,14 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
 
     // For other members, which ask the next one otherwise: a call is sent on once.
     private KeyspaceDoor? FindShown(string? name) =>
-        Find(name, out _) is { } door && _options.Node.Shows(door.Service.Shard)
+        Find(name, out _) is { } door && _options.Node.CanServe(door.Service.Shard)
         && !door.Service.Served.RefusesAsLearner
             ? door
             : null;
 
     // Of a name that is not known: the shard that would know it. Before this node has caught up with that, others are asked.
     private ShardId ShardOf(string? name) =>
-        name is null or KeyspaceRules.DefaultName ? _options.Shard : _options.Node.Keyspaces.Find(name)?.Shard ?? _options.Node.ShardOfUnknown();
+        name is null or KeyspaceRules.DefaultName ? _options.Shard : _options.Node.Keyspaces.Find(name)?.Shard ?? _options.Node.ShardForUnknownKeyspace();
 
     private KeyspaceDoor? Find(string? name, out RpcError? error)
     {
@@ -186,7 +186,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
         if (name is null or KeyspaceRules.DefaultName) { return _default; }
         if (_options.Node.Keyspaces.Find(name) is not { } keyspace)
         {
-            error = !_options.Node.Shows(_options.Node.ShardOfUnknown()) ? RpcErrors.KeyspaceNotHere
+            error = !_options.Node.CanServe(_options.Node.ShardForUnknownKeyspace()) ? RpcErrors.KeyspaceNotHere
                 : _options.Node.Keyspaces.FindAny(name) is null ? RpcErrors.KeyspaceNotFound
                 : RpcErrors.Restoring;
             return null;

@@ -107,18 +107,18 @@ internal sealed class MetricsPage
 
         if (report is null) { return; }
         PlacedGroup[] groups = [.. report.Groups()];
-        PlacedGroup[] here = [.. groups.Where(group => group.Shard.On(_options.Node.Node) is not null)];
+        PlacedGroup[] here = [.. groups.Where(group => group.Shard.DesiredOn(_options.Node.Node) is not null)];
         int led = report.Nodes.FirstOrDefault(member => member.Node == _options.Node.Node)?.Load?.Shards.Count(static held => held.IsLeader) ?? 0;
         page.Begin("quorate_groups", "gauge", "Shards that are assigned to this member, by its role.");
         page.Sample("quorate_groups", led, ("role", "leader"));
         page.Sample("quorate_groups", Math.Max(0, here.Length - led), ("role", "follower"));
         page.One(
             "quorate_groups_asleep", "gauge",
-            "Idle shards on this member, which use no processor time.", report.Asleep);
+            "Idle shards on this member, which use no processor time.", report.SleepingReplicas);
         page.One(
             "quorate_shards_under_replicated", "gauge",
             "Shards with fewer reachable replicas than their replication factor.",
-            groups.Count(static group => group.IsShort));
+            groups.Count(static group => group.IsUnderReplicated));
         page.One(
             "quorate_shards_without_majority", "gauge",
             "Shards that are unavailable because they have lost quorum.",
@@ -243,16 +243,17 @@ internal sealed class MetricsPage
         page.One(
             "quorate_skipped_ticks_total", "counter",
             "Ticks of 10 ms that were missed because the process was not running.", counters.SkippedTicks);
-        if (counters.MergeRate != long.MaxValue)
+        if (counters.CompactionRate != long.MaxValue)
         {
             page.One(
                 "quorate_merge_limit_bytes", "gauge",
-                "Rate limit of LSM compactions, in bytes per second. Absent if there is no limit.", counters.MergeRate);
+                "Rate limit of LSM compactions, in bytes per second. Absent if there is no limit.",
+                counters.CompactionRate);
         }
 
         page.One(
             "quorate_merge_wait_seconds_total", "counter",
-            "Time that LSM compactions have paused in favor of requests.", counters.MergesWaited.TotalSeconds);
+            "Time that LSM compactions have paused in favor of requests.", counters.CompactionWaitTime.TotalSeconds);
         LoopMetrics.Write(page, counters);
         if (counters.FreeBytes >= 0)
         {

@@ -23,7 +23,7 @@ internal sealed class StoreMetrics(RpcServerOptions options)
     public void Write(MetricsText page, PlacementReport? report)
     {
         Row[] rows = Read();
-        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.Held() ?? [];
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.LeadersAndSizes() ?? [];
         Each(
             "size_bytes", "gauge", "Size of one replica of all the keyspace's data, which its quota limits.",
             row => SizeOf(row.Keyspace, held));
@@ -87,7 +87,7 @@ internal sealed class StoreMetrics(RpcServerOptions options)
         INodeClient node = options.Node;
         long? size = keyspace.DataRole.IsRedundant ? keyspace.RedundantShards.Max(BytesOf) : 0;
         foreach (ShardId shard in keyspace.Shards) { size += BytesOf(shard); }
-        return size + keyspace.ShardsWhere(static role => role.KeepsFiles)
+        return size + keyspace.ShardsWhere(static role => role.StoresFiles)
             .Sum(shard => node.Volumes.SizeOf(shard).ContentBytes);
 
         long? BytesOf(ShardId shard) => node.StatusOf(shard) is { } local ? local.DiskBytes - local.DeadBytes

@@ -89,7 +89,7 @@ internal sealed class CallRouter : IAsyncDisposable
 
     /// <summary>Whether another member is to serve a call. A joining member forwards all until it votes.</summary>
     public bool SendsOn(ShardId shard, string rpc) =>
-        (!_node.Shows(shard) || _node.IsJoining) && Rpcs.IsServedByAny(rpc);
+        (!_node.CanServe(shard) || _node.IsJoining) && Rpcs.IsServedByAny(rpc);
 
     /// <summary>Takes a call over gRPC of which <see cref="SendsOn"/> is true.</summary>
     public void Open(Http2Stream stream, string keyspace)
@@ -117,7 +117,7 @@ internal sealed class CallRouter : IAsyncDisposable
         HttpContext context, RpcService service, string rpc, Action<HttpContext, RpcError> refuse)
     {
         string? sought = context.Features.Get<SoughtKeyspace>()?.Name;
-        if (context.Features.Get<CallingMember>() is not null || !SendsOn(sought is null ? service.Shard : _node.ShardOfUnknown(), rpc)) { return false; }
+        if (context.Features.Get<CallingMember>() is not null || !SendsOn(sought is null ? service.Shard : _node.ShardForUnknownKeyspace(), rpc)) { return false; }
         bool lasts = Lasts(rpc);
         if (lasts && context.Features.Get<IHttpMinRequestBodyDataRateFeature>() is { } requests) { requests.MinDataRate = null; }
         using CancellationTokenSource? ending = lasts ? CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, Ending) : null;

@@ -27,7 +27,7 @@ internal sealed class CommandRouting(CallRouter router, INodeClient node)
     {
         string keyspace = node.Keyspaces.Find(command.Shard)?.Name ?? KeyspaceRules.DefaultName;
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stop, router.Ending);
-        using CancellationTokenSource time = node.Time.Limit(Patience, ending.Token);
+        using CancellationTokenSource time = node.Time.CreateTimeout(Patience, ending.Token);
         var travelling = new TravellingCommand(node, command);
         var call = new Call(router.Callers, keyspace, travelling, time.Token);
         SentCallEnd end;
@@ -43,7 +43,7 @@ internal sealed class CommandRouting(CallRouter router, INodeClient node)
     public async Task TakeAsync(HttpContext context)
     {
         OrphanedProposal? command = Decode(await ReadAllAsync(context.Request.BodyReader, context.RequestAborted).ConfigureAwait(false));
-        ProposeResult result = command is null || !node.Shows(command.Shard) ? new(RequestOutcome.NoShard, default)
+        ProposeResult result = command is null || !node.CanServe(command.Shard) ? new(RequestOutcome.NoShard, default)
             : await node.ProposeAsync(command, context.RequestAborted).ConfigureAwait(false);
         if (result.Outcome == RequestOutcome.NoShard)
         {

@@ -85,7 +85,7 @@ internal sealed class ConnectionRouting(CallRouter router, INodeClient node, Doo
         string name = context.Request.Path.Value![Paths.Length..];
         RoutedClient? client = await RoutedClient.ReadAsync(context.Request.BodyReader, context.RequestAborted).ConfigureAwait(false);
         bool isShown = client is not null && node.Keyspaces.Find(client.Keyspace) is { } keyspace
-            && node.Shows(keyspace.Shard) && !KeyspaceHandle.IsHeldByOthers(node, client.Keyspace);
+            && node.CanServe(keyspace.Shard) && !KeyspaceHandle.IsHeldByOthers(node, client.Keyspace);
         if (!isShown || host.Doors.FirstOrDefault(door => door.Name == name) is not IMovingDoor door
             || host.TryEnterForwarded(client!.Keyspace) is not { } allowance)
         {

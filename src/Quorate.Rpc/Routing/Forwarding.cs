@@ -15,7 +15,7 @@ internal sealed class Forwarding(CallRouter router, INodeClient node, DoorHost h
     /// <summary>Makes the node and the host use it. The server calls this before it opens the other doors.</summary>
     public void Install()
     {
-        node.Elsewhere = _commands.SendOnAsync;
+        node.ProposalForwarder = _commands.SendOnAsync;
         node.ShardCalls = new ShardRouting(_shards, node);
         host.Elsewhere = _connections.ServeAsync;
     }

@@ -67,7 +67,7 @@ internal sealed class HolderSearch(INodeClient node, Func<ImmutableArray<NodeId>
             }
 
             if (!await call.PauseAsync().ConfigureAwait(false)) { return SentCallEnd.GivenUp; }
-            if (ShardOf(call) is { } shard && node.Shows(shard)) { return SentCallEnd.None; }
+            if (ShardOf(call) is { } shard && node.CanServe(shard)) { return SentCallEnd.None; }
         }
 
         return SentCallEnd.Declined;
@@ -80,7 +80,7 @@ internal sealed class HolderSearch(INodeClient node, Func<ImmutableArray<NodeId>
         ShardId? shard = ShardOf(call);
         NodeId leader = shard is { } here && node.StatusOf(here) is { } status ? status.LeaderNode : NodeId.None;
         ImmutableArray<NodeId> all = members();
-        IEnumerable<NodeId> holders = shard is { } placed ? node.HoldersOf(placed) : [];
+        IEnumerable<NodeId> holders = shard is { } placed ? node.NodesHosting(placed) : [];
         return holders.Prepend(_last.GetValueOrDefault((call.Keyspace, call.Group), NodeId.None)).Prepend(leader)
             .Where(all.Contains).Concat(all).Where(node.IsConnectedTo).Union(all);
     }

@@ -50,7 +50,7 @@ internal sealed class ShardCall : IRoutedCall
     public NodeId Better { get; private set; }
 
     /// <inheritdoc/>
-    public bool MayRepeat => _question.ChangesNothing && !_hasDelivered;
+    public bool MayRepeat => _question.IsRetryable && !_hasDelivered;
 
     /// <inheritdoc/>
     public ValueTask<SentCallEnd> TryAsync(NodeId member) => _sender.TryAsync(member);
@@ -67,7 +67,7 @@ internal sealed class ShardCall : IRoutedCall
             AnswerPart part = await response.NextAsync().ConfigureAwait(false);
             if (!Admits(received, part.Body.Length)) { return SentCallEnd.GivenUp; }
             received.Raw(part.Body.Span);
-            if (_question.Take is { } take && received.Length > HeadBytes)
+            if (_question.OnReplyChunk is { } take && received.Length > HeadBytes)
             {
                 _hasDelivered = true;
                 await take(received.WrittenMemory[HeadBytes..]).ConfigureAwait(false);

@@ -24,7 +24,7 @@ internal sealed class ShardRouting(IShardTransport transport, INodeClient node) 
     private const int MaxCapacityWaits = 20; // Together they take one second.
 
     /// <inheritdoc/>
-    public async ValueTask<ProposeResult?> AskAsync(
+    public async ValueTask<ProposeResult?> CallShardAsync(
         ShardRequest question, CancellationToken cancellationToken = default)
     {
         // A call outlasts this member's streams, so that a command that has begun is completed during a shutdown.
@@ -40,7 +40,7 @@ internal sealed class ShardRouting(IShardTransport transport, INodeClient node) 
     }
 
     /// <inheritdoc/>
-    public async ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardRequest question, CancellationToken stop)
+    public async ValueTask<ProposeResult> CallMemberAsync(NodeId member, ShardRequest question, CancellationToken stop)
     {
         var call = new ShardCall(question, node, transport, stop);
         return ResultOf(await call.TryAsync(member).ConfigureAwait(false), call);

@@ -32,8 +32,8 @@ internal static class HolderHealth
         {
             using var deadline = new CancellationTokenSource(Timeout, node.Time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
-            var request = new ShardRequest(DoorNames.Transactions, first, new[] { Mark }, ChangesNothing: true);
-            answer = await others.AskAsync(request, either.Token).ConfigureAwait(false);
+            var request = new ShardRequest(DoorNames.Transactions, first, new[] { Mark }, IsRetryable: true);
+            answer = await others.CallShardAsync(request, either.Token).ConfigureAwait(false);
         }
 
         answer ??= await AnswerAsync(node, first, stop).ConfigureAwait(false);

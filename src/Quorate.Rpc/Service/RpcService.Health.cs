@@ -167,7 +167,7 @@ internal sealed partial class RpcService
     private async ValueTask<string?> Unhealthy(
         ReadLevel level, Func<KvAlarmType, bool> isAlarming, CancellationToken stop)
     {
-        if (level == ReadLevel.Linearizable && _node.HoldReason is { } held) { return held; }
+        if (level == ReadLevel.Linearizable && _node.StandbyWaitReason is { } held) { return held; }
         string? starting = level == ReadLevel.Linearizable ? _node.NotReadyReason : null;
         foreach (KvAlarm alarm in _node.AlarmsOfOtherShards(_shard))
         {
@@ -175,7 +175,7 @@ internal sealed partial class RpcService
         }
 
         // Other members may hold the keyspace, and serve it for this one. How those are is theirs to say.
-        bool? isElsewhere = _node.StatusOf(_shard) is null ? await _node.IsElsewhereAsync(_shard, level, stop).ConfigureAwait(false) : false;
+        bool? isElsewhere = _node.StatusOf(_shard) is null ? await _node.ConfirmRemoteAsync(_shard, level, stop).ConfigureAwait(false) : false;
         if (isElsewhere is not false) { return isElsewhere is true ? starting : "RAFT NO LEADER"; }
         if (level == ReadLevel.Linearizable && _node.StatusOf(_shard) is { Leader.IsNone: true }) { return "RAFT NO LEADER"; }
         (IReadView? view, RpcError? error) = await Served.Read(

@@ -51,12 +51,12 @@ internal sealed partial class RpcService
 
             // Kubernetes asks any one member for the size of its store, so this is the size that the holders report.
             PlacementReport? report = await _node.PlacementsAsync().ConfigureAwait(false);
-            response.DbSize = response.DbSizeInUse = report?.Held().GetValueOrDefault(_shard).Bytes ?? 0;
+            response.DbSize = response.DbSizeInUse = report?.LeadersAndSizes().GetValueOrDefault(_shard).Bytes ?? 0;
         }
 
         if (response.Leader == 0) { response.Errors.Add(RpcErrors.NoLeader.Message); }
         else if (_node.NotReadyReason is { } starting) { response.Errors.Add(starting); }
-        if (_node.HoldReason is { } held) { response.Errors.Add(held); }
+        if (_node.StandbyWaitReason is { } held) { response.Errors.Add(held); }
         response.Errors.Add(alarms.Union(_node.AlarmsOfOtherShards(_shard)).Select(RpcErrors.AlarmText));
         response.Errors.Add((await AllProblemsAsync(call.Stop).ConfigureAwait(false)).Select(static one => one.Reason));
         if (ShardHealth.Objection(_node, _options.Keyspace) is { } missing) { response.Errors.Add(missing); }
@@ -131,7 +131,8 @@ internal sealed partial class RpcService
 
             // Members of two releases must give the same value.
             Keyspace? keyspace = _node.Level >= FeatureLevel.KeyspaceHashes ? _node.Keyspaces.Find(_shard) : null;
-            foreach (ShardId shard in keyspace?.ShardsWhere(static role => !role.KeepsFiles && !role.IsPlanned) ?? [])
+            foreach (ShardId shard in keyspace?.ShardsWhere(static role => !role.StoresFiles && !role.IsPendingSplit)
+                ?? [])
             {
                 if (shard == _shard) { continue; }
                 ReadResult read = await _node.ReadAsync(shard, ReadLevel.Local, call.Stop).ConfigureAwait(false);

@@ -106,7 +106,7 @@ internal sealed class ServedKeyspace
         : null;
 
     /// <summary>True if other members hold a shard, and serve it for this one.</summary>
-    public bool IsWithOthers(ShardId shard) => Node.StatusOf(shard) is null && Node.SeemsElsewhere(shard);
+    public bool IsWithOthers(ShardId shard) => Node.StatusOf(shard) is null && Node.IsHostedRemotely(shard);
 
     /// <summary>
     /// An exception came out of an RPC: a bug, or a disk that does not read. The client learns only that it failed; of
@@ -119,8 +119,8 @@ internal sealed class ServedKeyspace
         if (exception is not CorruptFileException damage) { return RpcErrors.Internal; }
 
         // A backup reads all groups. Of whose files it is, each knows itself.
-        foreach (ShardId shard in Node.ShardsOfKeyspace(Shard)) { Node.Damaged(shard, damage); }
-        bool isRepaired = Node.ShardsOfKeyspace(Shard).All(shard => Node.HoldersOf(shard).Count > 1);
+        foreach (ShardId shard in Node.ShardsOfKeyspace(Shard)) { Node.ReportCorruption(shard, damage); }
+        bool isRepaired = Node.ShardsOfKeyspace(Shard).All(shard => Node.NodesHosting(shard).Count > 1);
         return isRepaired || damage.LostData is not { } lost ? RpcErrors.Corrupt : RpcErrors.Corrupt with
         {
             Message = $"{lost} cannot be read, because a file of its only replica is damaged; "

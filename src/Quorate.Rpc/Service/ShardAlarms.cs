@@ -27,8 +27,8 @@ internal static class ShardAlarms
         change?.Encode(question);
         ProposeResult[] answers = await Task.WhenAll(
             from shard in keyspace.AllShards
-            where shard != first && shard != keyspace.Splitting?.Child.Shard && node.ReachesQuorumOf(shard)
-                && (node.Shows(shard) || node.Level >= FeatureLevel.RemoteHealth)
+            where shard != first && shard != keyspace.ActiveSplit?.Child.Shard && node.ReachesQuorumOf(shard)
+                && (node.CanServe(shard) || node.Level >= FeatureLevel.RemoteHealth)
             select AskAsync(node, shard, question.WrittenMemory, stop)).ConfigureAwait(false);
         List<KvAlarm> alarms = [];
         foreach (ProposeResult answer in answers)
@@ -67,10 +67,10 @@ internal static class ShardAlarms
     private static async Task<ProposeResult> AskAsync(
         INodeClient node, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
-        var request = new ShardRequest(DoorNames.Transactions, shard, question, ChangesNothing: question.Length == 1);
-        ProposeResult? remote = node.Shows(shard) || node.ShardCalls is not { } others
+        var request = new ShardRequest(DoorNames.Transactions, shard, question, IsRetryable: question.Length == 1);
+        ProposeResult? remote = node.CanServe(shard) || node.ShardCalls is not { } others
             ? null
-            : await others.AskAsync(request, stop).ConfigureAwait(false);
+            : await others.CallShardAsync(request, stop).ConfigureAwait(false);
         return remote ?? await AnswerAsync(node, shard, question, stop).ConfigureAwait(false);
     }
 }

@@ -30,8 +30,9 @@ internal static class GroupDump
             Group = group,
         };
         Keyspace? own = shard == ShardId.First ? null : node.Keyspaces.Find(shard);
-        header = header.WithEpoch(ShardClock.EpochReached(view)).WithSettings(
-            node.CopiesOf(own?.PlacedShards.First() ?? shard), own?.QuotaBytes ?? 0, own?.Erasure ?? default);
+        header = header.WithEpoch(ShardClock.ReadEpochTime(view)).WithSettings(
+            node.ReplicationFactorOf(own?.PlacedShards.First() ?? shard), own?.QuotaBytes ?? 0,
+            own?.Erasure ?? default);
         header = header.WithLimits(node.Keyspaces.LimitsOf(shard));
         header = header.WithLabel(node.PlacementMap?.LabelOf(own ?? Catalog.DefaultKeyspace));
         if (own is not null) { header = header.WithSites(own).WithAutoSplit(own.AutoSplit).Named(own.Name); }
@@ -39,7 +40,7 @@ internal static class GroupDump
         // Keys that went to another group meanwhile would be in neither.
         bool hasChanged = group.IsWhole
             ? own is null || group.Count > own.RedundantShards.Count() + 1
-            : (kind.Slots?.SlotsOf(view) ?? own?.FirstSlotsOf(shard) ?? group.Slots) != group.Slots;
+            : (kind.Slots?.SlotsOf(view) ?? own?.InitialSlotsOf(shard) ?? group.Slots) != group.Slots;
         if (hasChanged) { return (header, RpcErrors.KeyspaceGroupsChange); }
         KvRefusal refusal = kind.Dumps.Describe(view, ref header);
         return (header, refusal == KvRefusal.None ? null : RpcErrors.Of(refusal));
@@ -92,7 +93,7 @@ internal static class GroupDump
             }
             catch (CorruptFileException damage)
             {
-                node.Damaged(header.Shard, damage); // Or the next backup would end here too.
+                node.ReportCorruption(header.Shard, damage); // Or the next backup would end here too.
                 throw;
             }
         }

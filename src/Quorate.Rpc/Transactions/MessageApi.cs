@@ -73,7 +73,7 @@ internal sealed class MessageApi(
     /// <summary>Answers another member with the status and the body of the answer.</summary>
     public async ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> bytes, CancellationToken gone)
     {
-        if (stopping.IsCancellationRequested || !node.Shows(shard)
+        if (stopping.IsCancellationRequested || !node.CanServe(shard)
             || MessageQuestion.Decode(bytes.Span) is not { } question
             || Planning.Find(question.Keyspace) is not { } keyspace || keyspace.Shard != shard)
         {

@@ -34,7 +34,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
     public async ValueTask<string> UserOfAsync(RequestedPart part)
     {
         (string? token, string? certified) = part.Credentials;
-        if (serviceOf(part.Keyspace) is { } service && node.Shows(service.Shard)) { return UserOf(part); }
+        if (serviceOf(part.Keyspace) is { } service && node.CanServe(service.Shard)) { return UserOf(part); }
         if ((token is null ? certified ?? "" : ProtocolLogin.NameOf(token)) is { } name) { return name; }
         if (node.Level < FeatureLevel.PartOwners || Find(part.Keyspace) is not { } keyspace) { return ""; }
         var router = ShardClient.ForAnyMember(node, TransactionDoor.DoorName);
@@ -112,7 +112,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
     public async ValueTask<ShardAnswer> AnswerAsync(
         ShardId shard, ReadOnlyMemory<byte> bytes, CancellationToken stop) =>
         PlanQuestion.Decode(bytes.Span) is { } question && Find(question.Part.Keyspace) is { } keyspace
-        && keyspace.Shard == shard && node.Shows(shard)
+        && keyspace.Shard == shard && node.CanServe(shard)
             ? new(
                 RequestOutcome.Done,
                 question.Position == PlanQuestion.OnlyUser

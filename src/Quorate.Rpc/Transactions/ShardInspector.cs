@@ -53,9 +53,9 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
     public async Task<ShardTransactions> InspectAsync(ShardQuestion question, CancellationToken stop)
     {
         var shard = new ShardId(question.Shard);
-        ProposeResult? answer = node.Shows(shard) || node.ShardCalls is not { } others
+        ProposeResult? answer = node.CanServe(shard) || node.ShardCalls is not { } others
             ? null
-            : await others.AskAsync(RequestOf(shard, question), stop).ConfigureAwait(false);
+            : await others.CallShardAsync(RequestOf(shard, question), stop).ConfigureAwait(false);
         ShardTransactions? report = answer is not { } remote ? await ReadAsync(question, stop).ConfigureAwait(false)
             : remote.Outcome == RequestOutcome.Done ? ShardTransactions.Parser.ParseFrom(remote.Reply.Span)
             : null;
@@ -68,7 +68,7 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
         if (member == node.Node) { await AnswerAsync(question, stop).ConfigureAwait(false); }
         else if (node.ShardCalls is { } others)
         {
-            await others.AskMemberAsync(member, RequestOf(ShardRequest.NoShard, question), stop).ConfigureAwait(false);
+            await others.CallMemberAsync(member, RequestOf(ShardRequest.NoShard, question), stop).ConfigureAwait(false);
         }
     }
 
@@ -76,9 +76,9 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
     public async Task<bool> DumpAsync(
         NodeId member, ulong pin, ShardId shard, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken stop)
     {
-        ShardRequest request = RequestOf(ShardRequest.NoShard, DumpQuestion(pin, shard)) with { Take = take };
+        ShardRequest request = RequestOf(ShardRequest.NoShard, DumpQuestion(pin, shard)) with { OnReplyChunk = take };
         if (node.ShardCalls is not { } others) { return false; }
-        ProposeResult answer = await others.AskMemberAsync(member, request, stop).ConfigureAwait(false);
+        ProposeResult answer = await others.CallMemberAsync(member, request, stop).ConfigureAwait(false);
         return answer.Outcome == RequestOutcome.Done;
     }
 
@@ -99,8 +99,8 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
         else
         {
             if (node.ShardCalls is not { } others) { return false; }
-            ShardRequest call = RequestOf(ShardRequest.NoShard, question) with { Take = TakeAsync };
-            ProposeResult result = await others.AskMemberAsync(new(request.Member), call, stop).ConfigureAwait(false);
+            ShardRequest call = RequestOf(ShardRequest.NoShard, question) with { OnReplyChunk = TakeAsync };
+            ProposeResult result = await others.CallMemberAsync(new(request.Member), call, stop).ConfigureAwait(false);
             if (result.Outcome != RequestOutcome.Done) { return false; }
         }
 
@@ -148,7 +148,7 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
 
     // A pin must not be repeated on a second member, where nobody would release it before its lease ends.
     private static ShardRequest RequestOf(ShardId shard, ShardQuestion question) => new(
-        TransactionDoor.DoorName, shard, (byte[])[Mark, .. question.ToByteArray()], ChangesNothing: question.Pin == 0);
+        TransactionDoor.DoorName, shard, (byte[])[Mark, .. question.ToByteArray()], IsRetryable: question.Pin == 0);
 
     private static GateInfo InfoOf(Gate gate) => new()
     {
@@ -174,14 +174,14 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
             isKept = question.Comparison.Span is not [(byte)CompareStep.End];
             return true;
         }
-        catch (CorruptFileException damage) when (isOwn && node.HoldersOf(pinned.Header.Shard).Count <= 1)
+        catch (CorruptFileException damage) when (isOwn && node.NodesHosting(pinned.Header.Shard).Count <= 1)
         {
-            node.Damaged(pinned.Header.Shard, damage);
+            node.ReportCorruption(pinned.Header.Shard, damage);
             throw; // Another attempt would read the same replica.
         }
         catch (Exception e) when (e is CorruptFileException or DiskException or InvalidDataException)
         {
-            if (e is CorruptFileException damage) { node.Damaged(pinned.Header.Shard, damage); }
+            if (e is CorruptFileException damage) { node.ReportCorruption(pinned.Header.Shard, damage); }
             return false;
         }
         finally
@@ -205,7 +205,7 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
         }
         catch (CorruptFileException damage)
         {
-            node.Damaged(shard, damage);
+            node.ReportCorruption(shard, damage);
             return null;
         }
         finally
@@ -241,15 +241,15 @@ internal sealed class ShardInspector(INodeClient node, Catalog catalog, PinnedVi
         }
 
         long now = node.AgreedTime.ToUnixTimeMilliseconds();
-        return contention.At(now).Select(key => new ContendedKeyInfo
+        return contention.KeysAt(now).Select(key => new ContendedKeyInfo
         {
             Title = key.Name.IsEmpty ? ByteString.Empty : ByteString.CopyFrom(kind.LockTitle(view, [.. key.Name])),
-            Cut = key.IsCut,
+            Cut = key.IsTruncated,
             WholeShard = key.Name.IsEmpty,
-            Locked = key.Locked,
-            FalseConditions = key.FalseConditions,
-            FirstAgeMs = Math.Max(0, now - key.Since),
-            LastAgeMs = Math.Max(0, now - key.Last),
+            Locked = key.LockConflicts,
+            FalseConditions = key.FailedConditions,
+            FirstAgeMs = Math.Max(0, now - key.FirstConflictAt),
+            LastAgeMs = Math.Max(0, now - key.LastConflictAt),
         });
     }
 

@@ -41,7 +41,8 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
         IEnumerable<Keyspace> all = list.All.Prepend(Catalog.DefaultKeyspace);
         return new(node.Cluster.Value, [.. all.Select(keyspace => new KeyspaceSettings(
             keyspace.Name, kinds.Catalog.NameOf(keyspace.Machine), keyspace.Shard.Value,
-            node.CopiesOf(keyspace.PlacedShards.First()), keyspace.QuotaBytes, list.Told.Contains(keyspace.Name))
+            node.ReplicationFactorOf(keyspace.PlacedShards.First()), keyspace.QuotaBytes,
+            list.CdcKeyspaces.Contains(keyspace.Name))
         {
             Limits = list.LimitsOf(keyspace.Name),
         })])
@@ -65,7 +66,7 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
         foreach (BackupShard shard in shards)
         {
             ReadOnlyMemory<byte> question = GroupDump.Ask(shard.Group);
-            bool hasDump = node.ShardCalls is { } others && !node.Shows(shard.Shard)
+            bool hasDump = node.ShardCalls is { } others && !node.CanServe(shard.Shard)
                 ? await FetchAsync((take, call) => AskAsync(others, shard.Shard, question, take, call), to, stop)
                 : await CopyAsync(
                     await GroupDump.AnswerAsync(node, kinds.Catalog, shard.Shard, question, stop), to, stop);
@@ -107,8 +108,8 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
         IShardCalls others, ShardId shard, ReadOnlyMemory<byte> question, Func<ReadOnlyMemory<byte>, ValueTask> take,
         CancellationToken stop)
     {
-        var request = new ShardRequest(RpcServer.DoorName, shard, question, ChangesNothing: true) { Take = take };
-        ProposeResult? answer = await others.AskAsync(request, stop);
+        var request = new ShardRequest(RpcServer.DoorName, shard, question, IsRetryable: true) { OnReplyChunk = take };
+        ProposeResult? answer = await others.CallShardAsync(request, stop);
         if (answer is { } result && !stop.IsCancellationRequested) { Demand(result.Outcome, stop); }
         return answer is { Outcome: RequestOutcome.Done };
     }

@@ -75,7 +75,7 @@ internal static class DoorTable
         RequestTraces? traces, ServerCertificates tls, INodeLog log, BackupLocations backups, IPeerDirectory peers,
         Task opened)
     {
-        var memory = new RequestMemory(settings.RequestMemoryBytes) { Log = log, YieldCache = node.YieldCache };
+        var memory = new RequestMemory(settings.RequestMemoryBytes) { Log = log, YieldCache = node.ShrinkCacheBy };
         var audit = new AuditLog(AuditDestination.Open(settings.Door.AuditLog), node.Node.Value, log, node.Time)
         {
             DataKeyspaces = settings.Door.AuditData,

@@ -75,7 +75,7 @@ internal sealed record ClusterStart(
             // By id, not as written: all members must create the same shard.
             new ShardDescriptor(
                 ShardId.First, Catalog.KeyValue.Id,
-                [.. settings.Members.Select(m => m.Key).Order().Select(id => new ReplicaPlace(new ReplicaId(id.Value), id))]),
+                [.. settings.Members.Select(m => m.Key).Order().Select(id => new ReplicaLocation(new ReplicaId(id.Value), id))]),
             founders, [.. founders.Select(AddressOf).OfType<PeerAddress>()]);
     }
 

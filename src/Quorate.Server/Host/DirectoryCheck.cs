@@ -69,7 +69,7 @@ internal sealed class DirectoryCheck(
 
     /// <summary>Why an earlier run has barred the directory from starting; null if none has.</summary>
     public static string? RecordedObjection(RealFileSystem files) =>
-        NodeCore.GivenUpBy(files) is not null && NodeCore.OwnerOf(files) is { } owner ? GivenUp(owner.Node)
+        NodeCore.DeclaredLostBy(files) is not null && NodeCore.OwnerOf(files) is { } owner ? GivenUp(owner.Node)
         : files.Exists(DoubtFile) ? WithAdvice(File.ReadAllText(Path.Combine(files.Root, DoubtFile)))
         : null;
 
@@ -77,8 +77,8 @@ internal sealed class DirectoryCheck(
     /// <exception cref="ClusterStartException">The server must not run as this member.</exception>
     public void Run(IFileSystem files, INodeLog log)
     {
-        if (NodeCore.GivenUpBy(files) is not null) { throw new ClusterStartException(GivenUp(start.Node)); }
-        GivenUpMembers = NodeCore.MembersGivenUp(files);
+        if (NodeCore.DeclaredLostBy(files) is not null) { throw new ClusterStartException(GivenUp(start.Node)); }
+        GivenUpMembers = NodeCore.ReadLostMembers(files);
         var told = SelfDescription.ReadTold(settings.DataDir);
         string[] formerUrls = [.. runs.Own.PeerUrls.Union(told?.PeerUrls ?? [])];
         (string Url, RunAnswer Answer)[] answers = AskAll(formerUrls);
@@ -142,7 +142,7 @@ internal sealed class DirectoryCheck(
         RunAnswer? survivor = answers.FirstOrDefault(answer =>
             answer.GivenUp.Contains(start.Node) && !GivenUpMembers.Contains(answer.Node));
         if (survivor is null) { return; }
-        NodeCore.RecordGivenUp(files, survivor.Node);
+        NodeCore.RecordDeclaredLost(files, survivor.Node);
         throw new ClusterStartException(GivenUp(start.Node));
     }
 

@@ -33,7 +33,7 @@ internal static class EncryptionQuestion
             {
                 var address = new PeerAddress(NodeId.None, url.Host, url.Port, url.IsTls);
                 byte[] question = [Kind, Format];
-                ReadOnlyMemory<byte> answer = PeerInquiry.Ask(streams, address, question, Timeout);
+                ReadOnlyMemory<byte> answer = PeerInquiry.Query(streams, address, question, Timeout);
                 if (answer.Span is not [1]) { return; }
                 hasAnswer = true;
             }

@@ -121,7 +121,7 @@ internal sealed class FeatureLevelPoller(PeerStreamFactory streams, INodeLog log
         {
             try
             {
-                return Read(PeerInquiry.Ask(streams, address, new byte[] { Kind, Format }, AskTimeout).Span);
+                return Read(PeerInquiry.Query(streams, address, new byte[] { Kind, Format }, AskTimeout).Span);
             }
             catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
             {

@@ -55,7 +55,8 @@ internal sealed class ForcedRecovery(ServerSettings settings, NodeRuntime node, 
     {
         if (isDue) { await RecoverAsync(stop); }
         if (!settings.ForceNewCluster) { return; }
-        CheckedText.Write(new RealFileSystem(Path.GetFullPath(settings.DataDir)), FileName, ["quorate-forced 1"]);
+        ChecksummedTextFile.Write(
+            new RealFileSystem(Path.GetFullPath(settings.DataDir)), FileName, ["quorate-forced 1"]);
     }
 
     private async Task RecoverAsync(CancellationToken stop)
@@ -64,17 +65,17 @@ internal sealed class ForcedRecovery(ServerSettings settings, NodeRuntime node, 
         await Task.Delay(TimeSpan.FromMilliseconds(Math.Max(3000, 3 * settings.ElectionMilliseconds)), node.Time, stop);
         RecoveryMembers members = await RecoveryMembers.ReadAsync(node, peers, stop);
         RecoveryPlan plan = await _driver.PlanAsync(stop);
-        if (plan.Objection is not null || (plan.IsDone && !IsDefaultLost(plan)))
+        if (plan.RefusalReason is not null || (plan.IsDone && !IsDefaultLost(plan)))
         {
-            Refuse(members.WithNames(plan.Objection ?? "the members that answer are a quorum of every shard"));
+            Refuse(members.WithNames(plan.RefusalReason ?? "the members that answer are a quorum of every shard"));
             return;
         }
 
-        string givenUp = string.Join(',', plan.GivenUp.Select(member => members.Describe(member).Name));
+        string givenUp = string.Join(',', plan.DeclaredLost.Select(member => members.Describe(member).Name));
         log.Write(LogSeverity.Warning, "forcing-new-cluster", new LogField("giving-up", givenUp));
 
         // Without the keyspace default, the cluster could not be administered.
-        var request = new RecoveryRequest(plan.GivenUp)
+        var request = new RecoveryRequest(plan.DeclaredLost)
         {
             StartsEmpty = IsDefaultLost(plan),
             AllowsPartial = IsDefaultLost(plan),

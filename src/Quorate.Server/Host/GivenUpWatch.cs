@@ -9,19 +9,19 @@ using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Host;
 
-/// <summary>Runs the rounds of a <see cref="SideWatch"/>, and carries its questions to the peer ports.</summary>
+/// <summary>Runs the rounds of a <see cref="SplitBrainDetector"/>, and carries its questions to the peer ports.</summary>
 internal sealed class GivenUpWatch(RealFileSystem files, PeerStreamFactory streams) : IAsyncDisposable
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    private readonly SideWatch _watch = new(files);
+    private readonly SplitBrainDetector _watch = new(files);
     private readonly CancellationTokenSource _stop = new();
     private readonly Dictionary<string, Task<ReadOnlyMemory<byte>>> _asking = [];
     private Task _running = Task.CompletedTask;
 
-    /// <inheritdoc cref="SideWatch.Answer"/>
-    public byte[]? Answer(ReadOnlySpan<byte> question) => _watch.Answer(question);
+    /// <inheritdoc cref="SplitBrainDetector.HandleRequest"/>
+    public byte[]? Answer(ReadOnlySpan<byte> question) => _watch.HandleRequest(question);
 
     /// <summary>Begins to watch.</summary>
     public void Start(NodeRuntime node) =>
@@ -37,7 +37,7 @@ internal sealed class GivenUpWatch(RealFileSystem files, PeerStreamFactory strea
 
     private async Task RunAsync(NodeRuntime node)
     {
-        while (!node.GivenUp.IsCompleted)
+        while (!node.DeclaredLost.IsCompleted)
         {
             if (node.Level >= FeatureLevel.GivenUpChecks && await DescribeAsync(node))
             {
@@ -58,7 +58,7 @@ internal sealed class GivenUpWatch(RealFileSystem files, PeerStreamFactory strea
             .. MemberQueries.All(view).Where(member => member.Id != node.Node.Value)
                 .Select(static peer => new KnownMember(new(peer.Id), 0, string.Join(' ', peer.PeerUrls))),
         ];
-        _watch.Describe(node.Cluster, node.Node, peers, node.GivenUpMembers, GivenUpAt);
+        _watch.BeginRound(node.Cluster, node.Node, peers, node.LostMembers, GivenUpAt);
         return true;
     }
 
@@ -70,14 +70,17 @@ internal sealed class GivenUpWatch(RealFileSystem files, PeerStreamFactory strea
         foreach (string key in _asking.Where(static one => one.Value.IsCompleted).Select(one => one.Key).ToArray())
         {
             _asking.Remove(key, out Task<ReadOnlyMemory<byte>>? asked);
-            if (_watch.Take((await asked!).Span) is var (by, members)) { await node.YieldAsync(by, members); }
+            if (_watch.HandleReply((await asked!).Span) is var (by, members))
+            {
+                await node.YieldToTakeoverAsync(by, members);
+            }
         }
     }
 
     // No address waits for another, because those of a lost region may not answer until the timeout.
     private void AskMembers()
     {
-        foreach ((KnownMember member, byte[] question) in _watch.Questions())
+        foreach ((KnownMember member, byte[] question) in _watch.BuildRequests())
         {
             foreach (string text in member.PeerUrls.Split(' '))
             {
@@ -95,7 +98,7 @@ internal sealed class GivenUpWatch(RealFileSystem files, PeerStreamFactory strea
         try
         {
             var address = new PeerAddress(NodeId.None, url.Host, url.Port, url.IsTls);
-            return PeerInquiry.Ask(streams, address, question, Timeout);
+            return PeerInquiry.Query(streams, address, question, Timeout);
         }
         catch (Exception e) when (e is IOException or SocketException)
         {

@@ -68,7 +68,7 @@ internal sealed class IdentityWatch(
         string keyspace = known.Supersedes(question.Run) ? UnreplicatedKeyspaceOn(question.From) : "";
         return new RunAnswer(start.Cluster, start.Node, AgeMilliseconds, runs.Own, known, keyspace)
         {
-            GivenUp = [.. _node?.GivenUpMembers ?? check.GivenUpMembers],
+            GivenUp = [.. _node?.LostMembers ?? check.GivenUpMembers],
         }.Write();
     }
 
@@ -108,7 +108,7 @@ internal sealed class IdentityWatch(
             if (!node.IsHeldBack) { return; }
             if (node.AwaitsStandby && check.TakeoverDoubt is var doubt && doubt != reported)
             {
-                node.HoldReason = reported = doubt;
+                node.StandbyWaitReason = reported = doubt;
                 log.Write(LogSeverity.Error, "takeover-in-doubt", new LogField("reason", doubt));
             }
 
@@ -121,7 +121,7 @@ internal sealed class IdentityWatch(
 
     private Task LearnGivenUpAsync(RunAnswer? answer) =>
         answer is { GivenUp.IsEmpty: false } && answer.Cluster == start.Cluster
-            ? _node!.LearnGivenUpAsync(answer.Node, answer.GivenUp)
+            ? _node!.LearnDeclaredLostAsync(answer.Node, answer.GivenUp)
             : Task.CompletedTask;
 
     private string UnreplicatedKeyspaceOn(NodeId member)
@@ -132,7 +132,7 @@ internal sealed class IdentityWatch(
             : node.Keyspaces.All.FirstOrDefault(keyspace => keyspace.AllShards.Any(IsOnlyThere))?.Name ?? "";
 
         // The other sites notice that a site's disk has gone back, and repair it.
-        bool IsOnlyThere(ShardId shard) => node.HoldersOf(shard) is [var only] && only == member
+        bool IsOnlyThere(ShardId shard) => node.NodesHosting(shard) is [var only] && only == member
             && node.Keyspaces.Find(shard)?.RedundantShards.Count() is not > 1;
     }
 
@@ -157,8 +157,8 @@ internal sealed class IdentityWatch(
     // This does not wait for a pass of RunAsync, which can take seconds while a peer is unreachable.
     private async Task StopIfDisownedAsync(NodeRuntime node)
     {
-        await node.Disowned.WaitAsync(_stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (node.Disowned.IsCompleted && !check.IsConfirmed) { Raise(LostDirectory); }
+        await node.DirectoryMismatch.WaitAsync(_stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (node.DirectoryMismatch.IsCompleted && !check.IsConfirmed) { Raise(LostDirectory); }
     }
 
     // Only the first doubt is recorded, so the code in the message confirms the one in the file.

@@ -22,7 +22,7 @@ internal sealed class InitialLock(INodeClient node, DoorKinds kinds, string pass
     /// <summary>True if an operator has unlocked the cluster, as far as this member knows.</summary>
     public async ValueTask<bool> IsLiftedAsync(CancellationToken stop)
     {
-        if (node.BelongsElsewhere(ShardId.First)) { return node.Keyspaces is { LockId: not 0, IsLocked: false }; }
+        if (node.IsPlacedRemotely(ShardId.First)) { return node.Keyspaces is { LockId: not 0, IsLocked: false }; }
         using IReadView? view = (await node.ReadAsync(ShardId.First, ReadLevel.Local, stop)).View;
         return view is not null && IsLifted(view);
     }
@@ -32,7 +32,7 @@ internal sealed class InitialLock(INodeClient node, DoorKinds kinds, string pass
     {
         const string Closed = "this member serves no client until the cluster is locked";
         if (node.Level < FeatureLevel.ClusterUsers) { return $"{Closed}, which needs all members to have started"; }
-        if (node.BelongsElsewhere(ShardId.First)) { return $"{Closed} by a member that holds the keyspace default"; }
+        if (node.IsPlacedRemotely(ShardId.First)) { return $"{Closed} by a member that holds the keyspace default"; }
         var command = new ByteWriter();
         using (IReadView? view = (await node.ReadAsync(ShardId.First, ReadLevel.Linearizable, stop)).View)
         {

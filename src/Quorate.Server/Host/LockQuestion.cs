@@ -36,7 +36,7 @@ internal static class LockQuestion
         {
             try
             {
-                return PeerInquiry.Ask(streams, address, question, Timeout).Span.SequenceEqual(question);
+                return PeerInquiry.Query(streams, address, question, Timeout).Span.SequenceEqual(question);
             }
             catch (Exception e) when (e is IOException or SocketException)
             {

@@ -249,7 +249,7 @@ internal sealed class PeerTable : IPeerDirectory, IAsyncDisposable
         Roster[] ours = [.. answers.Select(static answer => answer.Roster).OfType<Roster>().Where(roster => roster.Cluster == node.Cluster)];
 
         // Members that a recovery has given up may have removed the survivors in turn.
-        if (ours.Any(roster => roster.AskerWasRemoved && node.GivenUpMembers.All(lost => roster.Find(lost) is null)))
+        if (ours.Any(roster => roster.AskerWasRemoved && node.LostMembers.All(lost => roster.Find(lost) is null)))
         {
             _removed.TrySetResult();
         }

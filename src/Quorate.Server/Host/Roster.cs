@@ -88,10 +88,10 @@ internal sealed record Roster(ClusterId Cluster, bool AskerWasRemoved, Immutable
             ReadOnlyMemory<byte> answer = default;
             if (!askerUrls.IsDefaultOrEmpty && Question(asker, askerUrls) is { Length: <= MaxQuestionBytes } introduction)
             {
-                answer = PeerInquiry.Ask(streams, address, introduction, AskTimeout);
+                answer = PeerInquiry.Query(streams, address, introduction, AskTimeout);
             }
 
-            if (answer.IsEmpty) { answer = PeerInquiry.Ask(streams, address, Question(asker, []), AskTimeout); }
+            if (answer.IsEmpty) { answer = PeerInquiry.Query(streams, address, Question(asker, []), AskTimeout); }
             if (TryRead(answer.Span) is { } roster) { return roster; }
             problem = answer.IsEmpty ? "it is still starting" : "its response is malformed";
         }

@@ -28,7 +28,11 @@ internal sealed class RunBook
         (_files, _self) = (files, self);
         try
         {
-            if (!files.Exists(FileName) || CheckedText.Read(files, FileName) is not [Format, .. var lines]) { return; }
+            if (!files.Exists(FileName) || ChecksummedTextFile.Read(files, FileName) is not [Format, .. var lines])
+            {
+                return;
+            }
+
             _runs = lines.Select(static line => line.Split(' ')).ToImmutableDictionary(
                 static words => new NodeId(Hex(words[0])),
                 static words => new MemberRun(Hex(words[1]), Hex(words[2]), [.. words[3..]]));
@@ -76,7 +80,7 @@ internal sealed class RunBook
 
     private void Save(ImmutableDictionary<NodeId, MemberRun> runs)
     {
-        CheckedText.Write(_files, FileName, [Format, .. runs.Select(static run => Line(run.Key, run.Value))]);
+        ChecksummedTextFile.Write(_files, FileName, [Format, .. runs.Select(static run => Line(run.Key, run.Value))]);
         _runs = runs;
     }
 }

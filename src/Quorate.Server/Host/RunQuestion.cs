@@ -44,7 +44,7 @@ internal sealed record RunQuestion(ClusterId Cluster, NodeId From, NodeId To, Me
 
         try
         {
-            answer = RunAnswer.Read(PeerInquiry.Ask(streams, address, bytes.WrittenMemory, Timeout).Span);
+            answer = RunAnswer.Read(PeerInquiry.Query(streams, address, bytes.WrittenMemory, Timeout).Span);
             return true;
         }
         catch (Exception e) when (e is IOException or SocketException)

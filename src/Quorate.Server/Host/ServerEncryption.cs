@@ -13,7 +13,7 @@ internal static class ServerEncryption
 {
     private const string Required =
         "the cluster requires encryption at rest, because all its running members encrypt. Start this member with an "
-        + $"empty data directory and with {KeysFile.Flag}-file or {KeysFile.Flag}-command";
+        + $"empty data directory and with {KeysFile.FlagPrefix}-file or {KeysFile.FlagPrefix}-command";
 
     private const string ZeroKey = "the master key consists of zero bytes; create one with 'openssl rand -base64 32'";
 
@@ -22,8 +22,9 @@ internal static class ServerEncryption
     public static MasterKeys? LoadKeys(ServerSettings settings)
     {
         (string file, string command) = (settings.EncryptionKeyFile, settings.EncryptionKeyCommand);
-        KeyLocation.DemandOutside(KeysFile.Flag, file, settings.DataDir);
-        var keys = MasterKeys.Load(KeysFile.Flag, file.Length > 0 ? file : null, command.Length > 0 ? command : null);
+        KeyLocation.DemandOutside(KeysFile.FlagPrefix, file, settings.DataDir);
+        var keys =
+            MasterKeys.Load(KeysFile.FlagPrefix, file.Length > 0 ? file : null, command.Length > 0 ? command : null);
 
         // A directory that an earlier release has encrypted with such a key must still open.
         return IsZero(keys) && !File.Exists(Path.Combine(settings.DataDir, NodeCore.KeysFileName))

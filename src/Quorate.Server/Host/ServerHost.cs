@@ -57,7 +57,7 @@ internal static class ServerHost
             if (!surroundings.IsGuest)
             {
                 // Memory comes first: each thread that starts before it gets a malloc arena that stays in use.
-                ServerMemory.Prepare(settings.BlockCacheBytes + ServerMemory.ForMemTables(settings.Engine));
+                ServerMemory.Prepare(settings.BlockCacheBytes + ServerMemory.MemTableBudget(settings.Engine));
                 ServerThreads.Prepare(log);
             }
 
@@ -95,7 +95,8 @@ internal static class ServerHost
             var check = new DirectoryCheck(settings, start, runs, peer.Streams);
             if (NodeCore.OwnerOf(files) is not null)
             {
-                held ??= DataDirectoryLock.Take(files.Root); // The process that uses this very directory is no clone.
+                // The process that uses this very directory is no clone.
+                held ??= DataDirectoryLock.Acquire(files.Root);
                 check.Run(files, log);
             }
 
@@ -106,10 +107,10 @@ internal static class ServerHost
             levels = new FeatureLevelPoller(peer.Streams, log);
             PeerOptions answering = peer with
             {
-                Answer = question => FeatureLevelPoller.Answer(question.Span) ?? identity.Answer(question.Span)
+                QuestionHandler = question => FeatureLevelPoller.Answer(question.Span) ?? identity.Answer(question.Span)
                     ?? givenUp.Answer(question.Span) ?? EncryptionQuestion.Answer(question.Span, settings)
                     ?? LockQuestion.Answer(question.Span, started) ?? table.Answer(question),
-                AnswerMember = question => report?.Answer(question.Span),
+                MemberQuestionHandler = question => report?.Answer(question.Span),
             };
             bool hadData = NodeCore.OwnerOf(files) is { HasData: true };
             node = started = NodeRuntime.Start(
@@ -122,7 +123,7 @@ internal static class ServerHost
             {
                 Kinds = kinds.Catalog,
                 Details = node.DetailsAsync,
-                Moments = node.MomentsAsync,
+                Moments = node.EntryTimestampsAsync,
                 Ports = MemberPorts.Of(settings),
             };
         }
@@ -181,7 +182,7 @@ internal static class ServerHost
             Wal = settings.Wal,
             Engine = settings.Engine,
             BlockCacheBytes = settings.BlockCacheBytes,
-            WriteMemoryBytes = ServerMemory.ForMemTables(settings.Engine),
+            WriteMemoryBytes = ServerMemory.MemTableBudget(settings.Engine),
             CatchUpLogBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8,
             ScrubBytesPerSecond = settings.ScrubBytesPerSecond,
             ScrubTicks = 3_600_000 / settings.TickMilliseconds,
@@ -190,25 +191,25 @@ internal static class ServerHost
             RequestTicks = (5000 + 2 * settings.ElectionMilliseconds) / settings.TickMilliseconds,
             StallTicks = 5000 / settings.TickMilliseconds,
             StartWaitTicks = 5L * settings.Raft.ElectionTicks,
-            ElectsAtOnce = true,
+            CampaignsOnCreation = true,
             FlushEntries = settings.SnapshotCount,
             CheckTicks = Ticks(settings, settings.CorruptCheckTime),
-            ForgottenCheckTicks = settings.CompactHashCheck ? Ticks(settings, settings.CompactHashCheckTime) : 0,
+            CheckTicksAfterDiscard = settings.CompactHashCheck ? Ticks(settings, settings.CompactHashCheckTime) : 0,
             ChecksAtStart = settings.InitialCorruptCheck,
-            GarbageTicks = 10_000 / settings.TickMilliseconds,
-            SlowedWriteBytes = settings.SlowedWriteBytes,
+            GarbageCheckTicks = 10_000 / settings.TickMilliseconds,
+            ThrottledBytesPerSecond = settings.SlowedWriteBytes,
             Placement = new()
             {
                 Zone = settings.Zone,
                 Labels = settings.Labels,
-                StandsBy = settings.Standby,
+                IsStandby = settings.Standby,
                 Encrypts = settings.EncryptsAtRest,
                 Weight = settings.MemberWeight,
                 ReplaceAfter = (long)settings.ReplaceAfter.TotalMilliseconds,
                 MoveBytesPerSecond = settings.MoveBytesPerSecond,
                 PlanTicks = 1000 / settings.TickMilliseconds,
-                LoadTicks = 5000 / settings.TickMilliseconds,
-                RestTicks = 60_000 / settings.TickMilliseconds,
+                LoadReportTicks = 5000 / settings.TickMilliseconds,
+                CooldownTicks = 60_000 / settings.TickMilliseconds,
             },
         },
         SyncTarget = settings.MergeSyncTarget,
@@ -232,7 +233,7 @@ internal static class ServerHost
     /// <summary>Links to the other members.</summary>
     public static PeerOptions PeerOptions(ServerSettings settings, CertificateReloader? tls)
     {
-        var options = new PeerOptions { Listen = settings.ListenPeerUrls[0].BindAddress!, ListenToo = [.. settings.ListenPeerUrls[1..].Select(u => u.BindAddress!)] };
+        var options = new PeerOptions { Listen = settings.ListenPeerUrls[0].BindAddress!, AdditionalListen = [.. settings.ListenPeerUrls[1..].Select(u => u.BindAddress!)] };
         return tls is null ? options : options with { Streams = PeerTls.Streams(tls, settings.ListenPeerUrls[0].IsTls) };
     }
 
@@ -314,7 +315,7 @@ internal static class ServerHost
                 () => Watchdog.KeepAsync(manager, patience, () => node.DetailsAsync([], entries: 0), ended.Token),
                 ended.Token);
             Task first =
-                await Task.WhenAny(node.Fatal, stopping.Task, table.Removed, misplaced.Task, doubt, node.GivenUp);
+                await Task.WhenAny(node.Fatal, stopping.Task, table.Removed, misplaced.Task, doubt, node.DeclaredLost);
             await ready.CancelAsync();
             await Task.WhenAll(opening, announcing, recovering);
             if (first == node.Fatal)
@@ -330,7 +331,7 @@ internal static class ServerHost
 
             if (first == table.Removed)
             {
-                Task cutShort = Task.WhenAny(stopping.Task, node.GivenUp);
+                Task cutShort = Task.WhenAny(stopping.Task, node.DeclaredLost);
                 await BidFarewellAsync(node, log, cutShort);
                 if (settings.StatefulSetReplicas > 0 && !cutShort.IsCompleted)
                 {
@@ -338,7 +339,7 @@ internal static class ServerHost
                 }
             }
 
-            bool isGivenUp = node.GivenUp.IsCompleted;
+            bool isGivenUp = node.DeclaredLost.IsCompleted;
             if (isGivenUp)
             {
                 log.Write(

@@ -10,7 +10,7 @@ namespace Quorate.Host;
 internal sealed record ServerSurroundings
 {
     /// <summary>In place of the machine's disk and clock; null: those.</summary>
-    public NodeSurroundings? Machine { get; init; }
+    public NodeEnvironment? Machine { get; init; }
 
     /// <summary>
     /// Called before each round of a transaction that the client port has taken. The lab kills there.

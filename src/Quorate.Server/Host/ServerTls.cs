@@ -29,7 +29,7 @@ internal static class ServerTls
     {
         bool isAsked = (ForClients(settings) is not null && !settings.ClientTls.HasFiles) || (ForPeers(settings) is not null && !settings.PeerTls.HasFiles);
         if (!isAsked) { return null; }
-        DataDirectoryLock held = DataDirectoryLock.Take(new RealFileSystem(Path.GetFullPath(settings.DataDir)).Root);
+        DataDirectoryLock held = DataDirectoryLock.Acquire(new RealFileSystem(Path.GetFullPath(settings.DataDir)).Root);
         try
         {
             MakeAllAutomatic(settings);
@@ -66,7 +66,7 @@ internal static class ServerTls
             TrustedCaFile = tls.TrustedCaFile.Length > 0 ? tls.TrustedCaFile : null,
             RevocationFile = tls.CrlFile.Length > 0 ? tls.CrlFile : null,
             RequiresClientCertificate = tls.RequiresClientCertificate,
-            NamesUsers = namesUsers && tls.CertAuth,
+            UsesCommonNameAsUser = namesUsers && tls.CertAuth,
             SkipsServerVerification = !tls.HasFiles && tls.TrustedCaFile.Length == 0,
             AllowedNames = tls.AllowedNames,
             AllowedHosts = tls.AllowedHostnames,

@@ -24,7 +24,7 @@ internal static class ServerTraces
     public static RequestTraces? Start(ServerSettings settings, NodeRuntime node, NodeReport report, PeerStreamFactory streams, OtlpExporter? exporter)
     {
         if (!settings.Traces.IsOn) { return null; }
-        node.TimesAll = true;
+        node.TimesAllRequests = true;
         ReportAsk others = ReportCollector.OverPeerPort(AskTimeout, streams);
         var traces = new RequestTraces(
             node, () => ReportedMembers.Of(node), (member, question) => member.IsSelf ? report.Answer(question.Span) : others(member, question), settings.Traces.SamplesPerMillion,

@@ -53,7 +53,7 @@ internal static class StatefulSetStart
         PeerOptions peer =
             ServerHost.PeerOptions(settings, ServerTls.Keep(ServerTls.ForPeers(settings), "peer", log)) with
             {
-                Answer = question => question.Span.SequenceEqual(Question) ? answer : [],
+                QuestionHandler = question => question.Span.SequenceEqual(Question) ? answer : [],
             };
         using (PeerInquiry.Listen(peer, log))
         {
@@ -111,7 +111,7 @@ internal static class StatefulSetStart
         try
         {
             var address = new PeerAddress(NodeId.None, url.Host, url.Port, url.IsTls);
-            ReadOnlySpan<byte> answer = PeerInquiry.Ask(streams, address, Question, AskTimeout).Span;
+            ReadOnlySpan<byte> answer = PeerInquiry.Query(streams, address, Question, AskTimeout).Span;
             if (answer.IsEmpty) { return (true, null); }
 
             // A DNS cache may still hold an address that Kubernetes has since given to another pod.
@@ -143,7 +143,7 @@ internal static class StatefulSetStart
     private static void SetAside(string directory, string suffix, INodeLog log)
     {
         string aside = directory + suffix;
-        DataDirectoryLock.Take(directory).Dispose();
+        DataDirectoryLock.Acquire(directory).Dispose();
         if (Directory.Exists(aside)) { Directory.Delete(aside, recursive: true); }
         Directory.Move(directory, aside);
         const string Message = "the data directory belongs to a former member; this pod starts as a new member";

@@ -45,7 +45,7 @@ internal sealed class UnknownCallers(PeerStreamFactory streams)
     {
         MemberRecord?[] found = await Task.WhenAll(
             Recent(node.Time.Milliseconds)
-                .Where(one => !node.IsConnectedTo(new(one.Id)) && !node.HasGivenUp(new(one.Id)))
+                .Where(one => !node.IsConnectedTo(new(one.Id)) && !node.HasDeclaredLost(new(one.Id)))
                 .Select(one => Task.Run(() => AskBack(node, one))));
         return [.. found.OfType<MemberRecord>().OrderBy(static one => one.Id)];
     }

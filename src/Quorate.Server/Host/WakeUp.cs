@@ -15,7 +15,7 @@ internal sealed class WakeUp
     /// <exception cref="OperationCanceledException">The loop is to stop.</exception>
     public async Task WaitAsync(TimeSpan most, MemberClock time, CancellationToken stop)
     {
-        await using ITimer timer = time.Upkeep.CreateTimer(_ => Set(), null, most, Timeout.InfiniteTimeSpan);
+        await using ITimer timer = time.Coalescing.CreateTimer(_ => Set(), null, most, Timeout.InfiniteTimeSpan);
         await _calls.Reader.ReadAsync(stop);
     }
 }

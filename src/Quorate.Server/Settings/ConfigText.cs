@@ -47,9 +47,9 @@ internal static class ConfigText
         problem = "";
         try
         {
-            return SavedText.ToUtf8(bytes).ToArray();
+            return TextFileDecoder.ToUtf8(bytes).ToArray();
         }
-        catch (SavedTextException e)
+        catch (TextDecodingException e)
         {
             problem = $"{path} {e.Message}";
             return null;

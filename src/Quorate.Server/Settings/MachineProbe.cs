@@ -89,7 +89,7 @@ internal static class MachineProbe
     {
         try
         {
-            CertificateReloader.Try(options);
+            CertificateReloader.ValidateFiles(options);
             return null;
         }
         catch (TlsFileException e)
@@ -109,7 +109,7 @@ internal static class MachineProbe
             // Taking the lock would create its file.
             if (File.Exists(Path.Combine(dataDirectory, DataDirectoryLock.FileName)))
             {
-                DataDirectoryLock.Take(dataDirectory).Dispose();
+                DataDirectoryLock.Acquire(dataDirectory).Dispose();
             }
 
             return false;
@@ -154,7 +154,7 @@ internal static class MachineProbe
             + "Fix its owner and permissions, or use another directory.";
         try
         {
-            return RealFileSystem.Objection(path) is { } objection ? Problem(objection.Message) : null;
+            return RealFileSystem.CheckDataDirectory(path) is { } objection ? Problem(objection.Message) : null;
         }
         catch (ArgumentException e)
         {

@@ -145,7 +145,7 @@ internal sealed class SettingsBuilder
             Standby = _read.Switch(SettingKeys.Standby, plain.Standby),
             Labels = new(_read.CheckedList(
                 SettingKeys.Labels, "",
-                static label => MemberLabels.IsLabel(label) ? null : $"but {MemberLabels.Form}.")),
+                static label => MemberLabels.IsValidLabel(label) ? null : $"but {MemberLabels.SyntaxRule}.")),
             MemberWeight = _read.Number(SettingKeys.MemberWeight, plain.MemberWeight),
             ReplaceAfter = _read.Duration(SettingKeys.ReplaceAfter, plain.ReplaceAfter),
             MoveBytesPerSecond = _read.Number(SettingKeys.MoveBytesPerSecond, plain.MoveBytesPerSecond),

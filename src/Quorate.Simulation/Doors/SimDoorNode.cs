@@ -58,7 +58,7 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
     public bool SeesRecoveries { get; init; }
 
     /// <inheritdoc/>
-    public ImmutableSortedSet<NodeId> GivenUpMembers => SeesRecoveries ? node.Core?.GivenUpMembers ?? [] : [];
+    public ImmutableSortedSet<NodeId> LostMembers => SeesRecoveries ? node.Core?.LostMembers ?? [] : [];
 
     /// <summary>True if its door gets reports of the placement map. Default: there seems to be no map.</summary>
     public bool SeesPlacements { get; init; }
@@ -76,13 +76,13 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
     public Supervisor Supervisor { get; set; } = Supervisor.None;
 
     /// <inheritdoc/>
-    public ShardId ClusterShard => node.Core?.Map.Keeper ?? ShardId.First;
+    public ShardId ClusterShard => node.Core?.Map.MapShard ?? ShardId.First;
 
     /// <inheritdoc/>
     public IShardCalls? ShardCalls { get; set; }
 
     /// <summary>If doors ask each other: connections end when their keyspace leaves the node. Their clients take another one.</summary>
-    public ICallConnections? Calls => ShardCalls is null ? null : NoConnections.Instance;
+    public ICallConnections? CallConnections => ShardCalls is null ? null : NoConnections.Instance;
 
     /// <inheritdoc/>
     public int Level => node.Level;
@@ -100,7 +100,7 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
     }
 
     /// <inheritdoc/>
-    public AccessMark? AccessOf(ShardId shard) => node.Core?.AccessOf(shard);
+    public AccessVersion? AccessMarkOf(ShardId shard) => node.Core?.AccessOf(shard);
 
     /// <inheritdoc/>
     public bool IsConnectedTo(NodeId member)
@@ -113,10 +113,10 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
     }
 
     /// <inheritdoc/>
-    public bool Shows(ShardId shard) => node.Core?.Shows(shard) == true;
+    public bool CanServe(ShardId shard) => node.Core?.CanServe(shard) == true;
 
     /// <inheritdoc/>
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => node.Core?.HoldersOf(shard) ?? [];
+    public IReadOnlyList<NodeId> NodesHosting(ShardId shard) => node.Core?.NodesHosting(shard) ?? [];
 
     /// <inheritdoc/>
     public PlacementTable? PlacementMap => cluster.Options.HasStandby ? node.Core?.Map.Placements : null;
@@ -128,7 +128,8 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
     public bool IsOverQuota(ShardId shard) => node.Core?.Volumes.IsOverQuota(shard) == true;
 
     /// <inheritdoc/>
-    public ValueTask<PlacementReport?> PlacementsAsync() => new(SeesPlacements ? node.Core?.Placements() : null);
+    public ValueTask<PlacementReport?> PlacementsAsync() =>
+        new(SeesPlacements ? node.Core?.GetPlacementReport() : null);
 
     /// <inheritdoc/>
     public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded)
@@ -166,7 +167,8 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
         DateTimeOffset.FromUnixTimeMilliseconds(node.Core?.Clock.At(node.Clock.SteadyMillis) ?? node.Clock.WallMillis);
 
     /// <inheritdoc/>
-    public DateTimeOffset ReachedTime => DateTimeOffset.FromUnixTimeMilliseconds(node.Core?.Clock.Reached ?? 0);
+    public DateTimeOffset ReachedTime =>
+        DateTimeOffset.FromUnixTimeMilliseconds(node.Core?.Clock.MajorityReachedTime ?? 0);
 
     /// <inheritdoc/>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
@@ -218,7 +220,8 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
     }
 
     /// <inheritdoc/>
-    public void Damaged(ShardId shard, CorruptFileException damage) => Ask(core => core.Damaged(shard, damage));
+    public void ReportCorruption(
+        ShardId shard, CorruptFileException damage) => Ask(core => core.ReportCorruption(shard, damage));
 
     /// <inheritdoc/>
     public ShardStatus? StatusOf(ShardId shard) => node.Core?.StatusOf(shard);
@@ -239,7 +242,7 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
     public void Reclaim(ShardId shard) => throw new NotSupportedException("no command of the door reclaims space");
 
     /// <inheritdoc/>
-    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => throw new NotSupportedException("no command of the door hands over");
+    public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to) => throw new NotSupportedException("no command of the door hands over");
 
     /// <summary>Runs code of the door, up to where it waits, if the node lives then. Within <see cref="SimNode.Do"/> only.</summary>
     public void Step(Action code)
@@ -325,7 +328,7 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
 
         public ImmutableArray<NodeId> Peers => [];
 
-        public Action<CallConnection>? Taker
+        public Action<CallConnection>? AcceptHandler
         {
             set { }
         }

@@ -23,7 +23,7 @@ internal abstract class SimDoorServer(SimNode node, ShardId shard) : IShardDoors
     /// <returns>Null if the node does not serve the keyspace now.</returns>
     public SimSocket? Accept(Action<byte[]> send, Action ended)
     {
-        if (TryOpen() is not { } door || (door.ShardCalls is not null && !door.Shows(shard))) { return null; }
+        if (TryOpen() is not { } door || (door.ShardCalls is not null && !door.CanServe(shard))) { return null; }
         var socket = new SimSocket(door, send);
         door.Step(() => _ = RunAsync(door, () => ServeAsync(socket.Context), ended));
         return socket;

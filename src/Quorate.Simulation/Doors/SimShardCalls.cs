@@ -17,7 +17,7 @@ internal sealed class SimShardCalls(
     private readonly ShardRouting _routing = new(new SimShardTransport(cluster, node, door, doors, random), door);
 
     /// <inheritdoc/>
-    public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)
+    public async ValueTask<ProposeResult?> CallShardAsync(ShardRequest question, CancellationToken cancellationToken = default)
     {
         // Whole transactions must fit between the reads of two shards.
         if (question is { Door: TransactionDoor.DoorName, Body.Span: [ShardReader.ReadQuestion, ..] }
@@ -29,18 +29,18 @@ internal sealed class SimShardCalls(
 
         if (question is not { Door: TransactionDoor.DoorName, Body.Span: [ShardClient.Propose, ..] })
         {
-            return await _routing.AskAsync(question, cancellationToken).ConfigureAwait(false);
+            return await _routing.CallShardAsync(question, cancellationToken).ConfigureAwait(false);
         }
 
         ReadOnlyMemory<byte> command = question.Body[1..];
         return await cluster.Transactions!.CarryAsync(door, question.Shard, command, SendAsync).ConfigureAwait(false);
 
         async ValueTask<ProposeResult> SendAsync() =>
-            await _routing.AskAsync(question, cancellationToken).ConfigureAwait(false)
+            await _routing.CallShardAsync(question, cancellationToken).ConfigureAwait(false)
             ?? await door.ProposeAsync(question.Shard, command, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
-    public ValueTask<ProposeResult> AskMemberAsync(NodeId member, ShardRequest question, CancellationToken stop) =>
-        _routing.AskMemberAsync(member, question, stop);
+    public ValueTask<ProposeResult> CallMemberAsync(NodeId member, ShardRequest question, CancellationToken stop) =>
+        _routing.CallMemberAsync(member, question, stop);
 }

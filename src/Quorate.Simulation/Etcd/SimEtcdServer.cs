@@ -58,7 +58,7 @@ internal sealed class SimEtcdServer
     public SimNode Node => _node;
 
     /// <summary>Whether it has a state of the shard to show.</summary>
-    public bool Shows => _client.Shows(_shard);
+    public bool Shows => _client.CanServe(_shard);
 
     private WatchHub Watches => EtcdService.Of(Service).Watches;
 
@@ -103,7 +103,7 @@ internal sealed class SimEtcdServer
     /// <summary>Serves a request that another node has sent on, or says that this one does not show the keyspace. Within <see cref="SimNode.Do"/> only.</summary>
     public void ServeSentOn(SimEtcdRequest request, Action<RpcError?, byte[]> answer)
     {
-        if (_client.Shows(_shard)) { Serve(request, answer, isServedHere: true); }
+        if (_client.CanServe(_shard)) { Serve(request, answer, isServedHere: true); }
         else { answer(RpcErrors.KeyspaceNotHere, []); }
     }
 
@@ -139,7 +139,7 @@ internal sealed class SimEtcdServer
     {
         RpcService service = Service;
         var call = new SimEtcdCall(_cluster, _node.Lives, c => answer(c.Error, c.Response), e => service.Failed(request.Path, e));
-        bool isElsewhere = !isServedHere && !_client.Shows(_shard) && Services.Rpcs.IsServedByAny(request.Path);
+        bool isElsewhere = !isServedHere && !_client.CanServe(_shard) && Services.Rpcs.IsServedByAny(request.Path);
         _client.Step(call, () => call.Begin(isElsewhere
             ? RouteAsync(service, request, call)
             : Handle(service, request.Path, request.Message, new RpcCall(RequireLeader: false, call.Stop, request.User))));

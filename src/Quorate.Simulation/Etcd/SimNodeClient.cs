@@ -84,12 +84,12 @@ internal sealed class SimNodeClient : INodeClient
     }
 
     /// <inheritdoc/>
-    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to)
+    public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to)
     {
         if (to == Node && !_cluster.Options.BalancesLeaders) { return new(true); } // The recorded seeds pin nothing.
         SimEtcdCall call = Enter();
         var request = new SimHandOver(this, call) { Shard = shard, To = to };
-        Hop(call, core => core.HandOver(request));
+        Hop(call, core => core.TransferAndPinLeadership(request));
         return request.Answer.Task;
     }
 
@@ -101,17 +101,17 @@ internal sealed class SimNodeClient : INodeClient
     public KeyspaceList Keyspaces => _node.Core?.Keyspaces ?? KeyspaceList.Empty;
 
     /// <inheritdoc/>
-    public ShardId ClusterShard => _node.Core?.Map.Keeper ?? ShardId.First;
+    public ShardId ClusterShard => _node.Core?.Map.MapShard ?? ShardId.First;
 
     /// <inheritdoc/>
-    public bool Shows(ShardId shard) => _node.Core!.Shows(shard)
+    public bool CanServe(ShardId shard) => _node.Core!.CanServe(shard)
         && (_cluster.Options.HasStandby || _node.Index < _cluster.Options.Nodes - _cluster.Options.Askers);
 
     /// <inheritdoc/>
     public PlacementTable? PlacementMap => _cluster.Options.HasStandby ? _node.Core?.Map.Placements : null;
 
     /// <inheritdoc/>
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => _node.Core?.HoldersOf(shard) ?? [];
+    public IReadOnlyList<NodeId> NodesHosting(ShardId shard) => _node.Core?.NodesHosting(shard) ?? [];
 
     /// <inheritdoc/>
     public void Reclaim(ShardId shard)
@@ -121,8 +121,8 @@ internal sealed class SimNodeClient : INodeClient
     }
 
     /// <inheritdoc/>
-    public void Damaged(ShardId shard, CorruptFileException damage) =>
-        _node.Later(_random.Between(0, MaxHopMicros), () => _node.Do(core => core.Damaged(shard, damage)));
+    public void ReportCorruption(ShardId shard, CorruptFileException damage) =>
+        _node.Later(_random.Between(0, MaxHopMicros), () => _node.Do(core => core.ReportCorruption(shard, damage)));
 
     /// <inheritdoc/>
     public ShardStatus? StatusOf(ShardId shard)

@@ -88,7 +88,7 @@ internal sealed class SimRead(SimNodeClient client, SimEtcdCall call) : ReadRequ
     });
 }
 
-internal sealed class SimHandOver(SimNodeClient client, SimEtcdCall call) : HandOverRequest
+internal sealed class SimHandOver(SimNodeClient client, SimEtcdCall call) : LeadershipTransferRequest
 {
     public SimAnswer<bool> Answer { get; } = new(call, false);
 

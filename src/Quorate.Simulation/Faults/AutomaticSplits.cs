@@ -23,9 +23,13 @@ public sealed record AutomaticSplits : SimFault
         {
             foreach (Keyspace keyspace in cluster.LeaderOf(ShardId.Cluster)?.Core?.Keyspaces.All ?? [])
             {
-                if (keyspace.WantedShards > 0) { continue; }
+                if (keyspace.TargetShardCount > 0) { continue; }
                 bool isWanted = keyspace.IsSharded && keyspace.Groups.Length < MaxShards;
-                if (isWanted == keyspace.AutoSplit.IsOn && keyspace.AutoSplit != SplitPolicy.Standard) { continue; }
+                if (isWanted == keyspace.AutoSplit.IsEnabled && keyspace.AutoSplit != SplitPolicy.Standard)
+                {
+                    continue;
+                }
+
                 var change = new KvCommand.KeyspaceAutoSplit(keyspace.Name, isWanted)
                 {
                     SizeBytes = Policy.Bytes,
@@ -37,9 +41,9 @@ public sealed record AutomaticSplits : SimFault
 
     // The last checks need a map that stands still.
     internal override void Mend(SimCluster cluster, TimeSpan within) => cluster.AskUntil(
-        static map => !map.Keyspaces.All.Any(static keyspace => keyspace.AutoSplit.IsOn), within, static core =>
+        static map => !map.Keyspaces.All.Any(static keyspace => keyspace.AutoSplit.IsEnabled), within, static core =>
         {
-            foreach (Keyspace keyspace in core.Keyspaces.All.Where(static keyspace => keyspace.AutoSplit.IsOn))
+            foreach (Keyspace keyspace in core.Keyspaces.All.Where(static keyspace => keyspace.AutoSplit.IsEnabled))
             {
                 SimCluster.Propose(core, new KvCommand.KeyspaceAutoSplit(keyspace.Name, IsOn: false), static _ => { });
             }

@@ -18,7 +18,7 @@ public sealed record Conversions : SimFault
 
     /// <summary>True if the keyspace lacks shards, unless it rightly waits for a higher quota.</summary>
     internal static bool MustGrow(Keyspace keyspace) =>
-        keyspace is { WantedShards: > 0, QuotaBytes: not QuotaReached.Bytes };
+        keyspace is { TargetShardCount: > 0, QuotaBytes: not QuotaReached.Bytes };
 
     internal override void Start(SimCluster cluster, Prng random, long end) =>
         Every(cluster, random, Interval, end, () =>
@@ -26,7 +26,8 @@ public sealed record Conversions : SimFault
             Keyspace[] unsharded =
             [
                 .. cluster.LeaderOf(ShardId.Cluster)?.Core?.Keyspaces.All.Where(
-                    one => one.DataRole.IsWhole && cluster.Options.Kinds.Find(one.Machine)?.Slots is not null) ?? [],
+                    one => one.DataRole.IsOnlyDataShard && cluster.Options.Kinds.Find(one.Machine)?.Slots is not null)
+                    ?? [],
             ];
             if (unsharded.Length == 0) { return; }
             string name = unsharded[random.Below(unsharded.Length)].Name;

@@ -212,7 +212,7 @@ public sealed record ClusterGroupOutage : SimFault
 
     internal override void Start(SimCluster cluster, Prng random, long end) => cluster.After((long)At.TotalMicroseconds, () =>
     {
-        if (cluster.Now >= end || cluster.LeaderOf(ShardId.Cluster)?.Core?.Placements() is not { Voters: var voters }) { return; }
+        if (cluster.Now >= end || cluster.LeaderOf(ShardId.Cluster)?.Core?.GetPlacementReport() is not { Voters: var voters }) { return; }
         foreach (SimNode node in cluster.Nodes.Where(node => voters.Contains(node.Id)).OrderBy(_ => random.Next()).Take((voters.Length + 1) / 2))
         {
             node.Crash(SimCrash.LoseUnsynced, isSilent: true);

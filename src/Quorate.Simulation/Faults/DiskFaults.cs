@@ -57,13 +57,13 @@ public sealed record FullDisks : SimFault
     {
         SimNode node = LeaderOrAny(cluster, random);
         if (node.Core is null || node.Disk.QuotaBytes != long.MaxValue) { return; }
-        int before = node.Disk.Refusals;
+        int before = node.Disk.InjectedFailures;
 
         // Above the reserve, so that it is seen coming, or so little that the disk is full before the node looks.
         node.Disk.QuotaBytes = node.Disk.UsedBytes() + random.Between(0, 300_000);
         cluster.After(random.Between(1_000_000, (long)For.TotalMicroseconds), () =>
         {
-            bool hasStruck = node.Disk.Refusals > before || (node.Core?.DiskNearlyFull ?? false);
+            bool hasStruck = node.Disk.InjectedFailures > before || (node.Core?.DiskNearlyFull ?? false);
             if (hasStruck) { cluster.Strike("D7", "disk-was-full", node.Index); }
             node.Disk.QuotaBytes = long.MaxValue;
         });

@@ -18,7 +18,7 @@ internal enum OldRegion
 
 /// <summary>
 /// After a takeover, an operator lets the old region serve again behind a partition. Once the regions can talk, at most
-/// one may accept writes. Each node runs the production <see cref="SideWatch"/>.
+/// one may accept writes. Each node runs the production <see cref="SplitBrainDetector"/>.
 /// </summary>
 /// <param name="cluster">The cluster.</param>
 /// <param name="random">Its own stream.</param>
@@ -76,7 +76,7 @@ internal sealed class DividedRegions(SimCluster cluster, Prng random)
     private static SimNode? LeaderAmong(SimNode[] nodes) =>
         nodes.FirstOrDefault(static node => node.Core?.StatusOf(ShardId.Cluster) is { Role: Raft.Role.Leader });
 
-    private static SideWatch WatchOf(SimNode node) => node.Shared<Memory>().Watch ??= new(node.Disk);
+    private static SplitBrainDetector WatchOf(SimNode node) => node.Shared<Memory>().Watch ??= new(node.Disk);
 
     private void RunFor(long micros)
     {
@@ -96,7 +96,11 @@ internal sealed class DividedRegions(SimCluster cluster, Prng random)
         {
             if (LeaderAmong(members) is not { Core: { } leader } node) { return false; }
             NodeId[] left = [.. leader.Map.Members.Select(one => one.Node).Except(members.Select(one => one.Id))];
-            if (left.Length > 0) { node.Do(core => core.Find(ShardId.Cluster)?.MemberChanges.Expel(left[0])); }
+            if (left.Length > 0)
+            {
+                node.Do(core => core.Find(ShardId.Cluster)?.MemberChanges.RemoveLostMember(left[0]));
+            }
+
             return left.Length == 0;
         },
         within);
@@ -110,17 +114,17 @@ internal sealed class DividedRegions(SimCluster cluster, Prng random)
     private void Round(SimNode node, NodeCore core)
     {
         if (core.IsStopping || core.Map.Members.IsEmpty) { return; }
-        (SideWatch watch, List<byte[]> answers) = (WatchOf(node), node.Shared<Memory>().Answers);
+        (SplitBrainDetector watch, List<byte[]> answers) = (WatchOf(node), node.Shared<Memory>().Answers);
         KnownMember[] peers =
             [.. core.Map.Members.Where(one => one.Node != node.Id).Select(one => new KnownMember(one.Node, 0, ""))];
-        watch.Describe(default, node.Id, peers, core.GivenUpMembers, () => node.Clock.WallMillis);
+        watch.BeginRound(default, node.Id, peers, core.LostMembers, () => node.Clock.WallMillis);
         foreach (byte[] answer in answers)
         {
-            if (watch.Take(answer) is var (by, members)) { core.Yield(by, members); }
+            if (watch.HandleReply(answer) is var (by, members)) { core.YieldToSurvivors(by, members); }
         }
 
         answers.Clear();
-        foreach ((KnownMember member, byte[] question) in watch.Questions())
+        foreach ((KnownMember member, byte[] question) in watch.BuildRequests())
         {
             SimNode other = cluster.Nodes[(int)member.Id.Value - 1];
             node.Later(random.Between(100, 50_000), () =>
@@ -128,7 +132,7 @@ internal sealed class DividedRegions(SimCluster cluster, Prng random)
                 bool isCut = cluster.Network.IsCut(node.Index, other.Index)
                     || cluster.Network.IsCut(other.Index, node.Index);
                 if (isCut || other.Core is null || other.IsPaused) { return; }
-                if (other.Shared<Memory>().Watch?.Answer(question) is { } answer) { answers.Add(answer); }
+                if (other.Shared<Memory>().Watch?.HandleRequest(question) is { } answer) { answers.Add(answer); }
             });
         }
     }
@@ -136,7 +140,7 @@ internal sealed class DividedRegions(SimCluster cluster, Prng random)
     // What a node has in memory until its next start.
     private sealed class Memory
     {
-        public SideWatch? Watch { get; set; }
+        public SplitBrainDetector? Watch { get; set; }
 
         public List<byte[]> Answers { get; } = [];
     }

@@ -32,7 +32,7 @@ internal sealed record ForgedBatches : DamageFault
 
     private static WalBatchItem LastBatch(SimNode node)
     {
-        using IDisposable aside = node.Disk.Aside();
+        using IDisposable aside = node.Disk.SuspendFaults();
         WalItem[] items = [.. WalInspector.Inspect(node.Encryption!.Files, "wal")];
         string newest = items.OfType<WalSegmentItem>().Last(static segment => segment.Role == "log").File;
         return items.OfType<WalBatchItem>().Last(batch => batch.File == newest && batch.IsReachable);

@@ -72,10 +72,14 @@ public sealed record MemberRequests : SimFault
         cluster.RunUntil(
             c =>
             {
-                if (_isBusy || c.LeaderOf(ShardId.Cluster)?.Core?.Placements() is not { } report) { return false; }
+                if (_isBusy || c.LeaderOf(ShardId.Cluster)?.Core?.GetPlacementReport() is not { } report)
+                {
+                    return false;
+                }
+
                 if (report.Nodes.FirstOrDefault(member => NodeOf(c, member.Node).IsLost) is not { Node: var lost }) { return true; }
                 NodeId[] able = [.. report.Nodes.Where(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving }).Select(static member => member.Node)];
-                bool waits = report.Table.All.Any(shard => shard.Copies > 0 && shard.On(lost) is not null && able.Any(node => shard.Wanted.All(wanted => wanted.Node != node)));
+                bool waits = report.Table.All.Any(shard => shard.ReplicationFactor > 0 && shard.DesiredOn(lost) is not null && able.Any(node => shard.Desired.All(wanted => wanted.Node != node)));
                 if (!waits) { Remove(c, client, lost.Value); }
                 return false;
             },
@@ -120,7 +124,7 @@ public sealed record MemberRequests : SimFault
                 Promote(cluster, client, cluster.Nodes.First(node => node.Id == status.Learners[0]), isDead: random.Chance(1, 2));
                 break;
             case 5 or 6 when LosesMachines:
-                if (leader.Placements() is { } report && report.Nodes.FirstOrDefault(member => MayGo(cluster, report, member)) is { } going) { Remove(cluster, client, going.Node.Value); }
+                if (leader.GetPlacementReport() is { } report && report.Nodes.FirstOrDefault(member => MayGo(cluster, report, member)) is { } going) { Remove(cluster, client, going.Node.Value); }
                 break;
             case 5 or 6 when status.Members.Length > 2:
                 Remove(cluster, client, random.Chance(1, 3) ? status.LeaderNode.Value : some);
@@ -196,13 +200,14 @@ public sealed record MemberRequests : SimFault
     }
 
     private static bool MayGo(SimCluster cluster, PlacementReport report, NodeFacts member) =>
-        NodeOf(cluster, member.Node).IsLost || (member.Mode == MemberMode.Leaving && report.CopiesOn(member.Node) == 0);
+        NodeOf(cluster, member.Node).IsLost
+            || (member.Mode == MemberMode.Leaving && report.ReplicaCountOn(member.Node) == 0);
 
     // Not before all groups have got over the last one: two at once are more than three copies survive.
     private static void LoseMachine(SimCluster cluster, Prng random)
     {
-        if (cluster.LeaderOf(ShardId.Cluster)?.Core?.Placements() is not { } report) { return; }
-        bool isWhole = report.Nodes.All(member => !NodeOf(cluster, member.Node).IsLost) && report.Table.All.All(shard => AreThree(shard.Wanted) && AreThree(shard.Members));
+        if (cluster.LeaderOf(ShardId.Cluster)?.Core?.GetPlacementReport() is not { } report) { return; }
+        bool isWhole = report.Nodes.All(member => !NodeOf(cluster, member.Node).IsLost) && report.Table.All.All(shard => AreThree(shard.Desired) && AreThree(shard.Members));
         if (!isWhole || report.Nodes.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving }) < FewestToLoseOne) { return; }
         SimNode victim = NodeOf(cluster, report.Nodes[random.Below(report.Nodes.Length)].Node);
         SimNode[] survivors = [.. cluster.Nodes.Where(node => node != victim && !node.IsLost)];
@@ -210,7 +215,7 @@ public sealed record MemberRequests : SimFault
         cluster.Strike("P1", "machine-is-lost", victim.Index);
         victim.Retire();
 
-        bool AreThree(ImmutableArray<Placement> holders) => holders.Count(static holder => holder.Part == ReplicaPart.Voter) >= 3 && holders.All(holder => !NodeOf(cluster, holder.Node).IsLost);
+        bool AreThree(ImmutableArray<Placement> holders) => holders.Count(static holder => holder.Role == ReplicaRole.Voter) >= 3 && holders.All(holder => !NodeOf(cluster, holder.Node).IsLost);
     }
 
     private static SimNode NodeOf(SimCluster cluster, NodeId id) => cluster.Nodes[(int)id.Value - 1];
@@ -245,14 +250,14 @@ public sealed record MemberRequests : SimFault
     {
         var bytes = new ByteWriter();
         command.Encode(bytes);
-        node.Do(core => core.Propose(new Forgotten { Shard = core.Map.Keeper, Command = bytes.ToArray() }));
+        node.Do(core => core.Propose(new Forgotten { Shard = core.Map.MapShard, Command = bytes.ToArray() }));
     }
 
     private static void CheckAgreement(SimCluster cluster)
     {
         foreach (SimNode node in cluster.Nodes)
         {
-            if (node.Core is not { } core || core.OpenLocalView(core.Map.Keeper) is not { } view) { continue; }
+            if (node.Core is not { } core || core.OpenLocalView(core.Map.MapShard) is not { } view) { continue; }
             using (view)
             {
                 ImmutableArray<NodeId> group = [.. ShardMembers.Read(view).Select(static member => member.Node)];

@@ -31,7 +31,7 @@ public sealed record MembershipChanges : SimFault
         if (leader?.Core?.StatusOf(shard) is not { } status) { return; }
 
         var steps = new List<(MembershipStep Step, ReplicaId Replica)>();
-        var places = new List<ReplicaPlace>();
+        var places = new List<ReplicaLocation>();
         for (int left = 1 + random.Below(2); left > 0; left--)
         {
             ReplicaId some = random.Chance(1, 4) ? status.Leader : status.Members[random.Below(status.Members.Length)].Replica;
@@ -57,12 +57,12 @@ public sealed record MembershipChanges : SimFault
         var change = new MembershipChange([.. steps], transition, default);
         leader.Do(core =>
         {
-            if (shard == core.Map.Keeper && steps.Exists(step => StrandsShard(core, status, step))) { return; }
+            if (shard == core.Map.MapShard && steps.Exists(step => StrandsShard(core, status, step))) { return; }
             if (core.ChangeMembership(shard, change, [.. places]) != ProposeOutcome.Appended) { return; }
-            foreach (ReplicaPlace member in status.Members)
+            foreach (ReplicaLocation member in status.Members)
             {
                 cluster.Nodes[(int)member.Node.Value - 1].LacksRemovalRecord |=
-                    shard == core.Map.Keeper && steps.Contains((MembershipStep.Remove, member.Replica));
+                    shard == core.Map.MapShard && steps.Contains((MembershipStep.Remove, member.Replica));
             }
 
             bool removesLeader = steps.Contains((MembershipStep.Remove, status.Replica));
@@ -84,11 +84,12 @@ public sealed record MembershipChanges : SimFault
         bool IsRemoved(NodeId node) => group.Members.Contains(new(step.Replica, node));
 
         bool LosesInitialVoter(Keyspace keyspace) =>
-            keyspace.Splitting is { Stage: SplitStage.Begun } split && split.Voters.Any(voter => IsRemoved(voter.Node));
+            keyspace.ActiveSplit is { Stage: SplitStage.Begun } split
+                && split.Voters.Any(voter => IsRemoved(voter.Node));
 
         bool LosesOnlyVoter(ShardPlacements shard) => shard.Members.IsEmpty
             ? core.Keyspaces.Find(shard.Shard)?.VotersOf(shard.Shard) is [var only] && IsRemoved(only.Node)
-            : shard.Members.All(member => member.Part != ReplicaPart.Voter || IsRemoved(member.Node));
+            : shard.Members.All(member => member.Role != ReplicaRole.Voter || IsRemoved(member.Node));
     }
 
     // The first shard follows the cluster's own group.
@@ -96,7 +97,7 @@ public sealed record MembershipChanges : SimFault
 
     // A node that had a replica of this shard keeps its tombstone, so each spare is used once.
     private void Join(
-        SimCluster cluster, Prng random, ShardStatus status, List<(MembershipStep Step, ReplicaId Replica)> steps, List<ReplicaPlace> places)
+        SimCluster cluster, Prng random, ShardStatus status, List<(MembershipStep Step, ReplicaId Replica)> steps, List<ReplicaLocation> places)
     {
         SimNode? spare = cluster.Nodes.FirstOrDefault(
             node => node.Index >= cluster.Options.Nodes && !_used.Contains((BornAs(status.Shard), node.Id)));

@@ -19,9 +19,9 @@ public sealed record PlacementChanges : SimFault
         if (shards.Length == 0) { return; }
         ShardPlacements shard = shards[random.Below(shards.Length)];
         NodeId node = map.Members[random.Below(map.Members.Length)].Node;
-        bool isThere = shard.On(node) is not null;
-        bool mayLeave = shard.Wanted.Count(static placement => placement.Part == ReplicaPart.Voter) > 2;
-        ReplicaPart part = isThere && mayLeave ? ReplicaPart.None : random.Chance(1, 5) && !isThere ? ReplicaPart.Learner : ReplicaPart.Voter;
+        bool isThere = shard.DesiredOn(node) is not null;
+        bool mayLeave = shard.Desired.Count(static placement => placement.Role == ReplicaRole.Voter) > 2;
+        ReplicaRole part = isThere && mayLeave ? ReplicaRole.None : random.Chance(1, 5) && !isThere ? ReplicaRole.Learner : ReplicaRole.Voter;
         AnyNode(cluster, random).Do(core => core.Place(new(shard.Shard, node, part)));
     });
 }

@@ -37,7 +37,7 @@ public sealed record PlacementWishes : SimFault
         {
             if (cluster.LeaderOf(ShardId.Cluster)?.Core is not { Map.Placements: { } table } leader) { return; }
             ulong some = leader.Map.Members[random.Below(leader.Map.Members.Length)].Node.Value;
-            int left = leader.Map.Members.Count(member => member.Part == ReplicaPart.Voter && table.TraitsOf(member.Node).Mode != MemberMode.Leaving);
+            int left = leader.Map.Members.Count(member => member.Role == ReplicaRole.Voter && table.TraitsOf(member.Node).Mode != MemberMode.Leaving);
             int keyspace = random.Below(cluster.Options.Keyspaces + 1);
             KvCommand? wish = random.Below(6) switch
             {
@@ -53,24 +53,24 @@ public sealed record PlacementWishes : SimFault
 
     internal override void Finish(SimCluster cluster)
     {
-        PlacementReport report = cluster.LeaderOf(ShardId.Cluster)!.Core!.Placements()!;
+        PlacementReport report = cluster.LeaderOf(ShardId.Cluster)!.Core!.GetPlacementReport()!;
         NodeId[] full = [.. report.Nodes.Where(static member => member is { IsVoter: true, Mode: MemberMode.Full }).Select(static member => member.Node)];
         HashSet<NodeId> leaving = [.. report.Nodes.Where(static member => member.Mode == MemberMode.Leaving).Select(static member => member.Node)];
-        foreach (PlacedGroup group in report.Groups().Where(static group => group.Shard.Copies > 0))
+        foreach (PlacedGroup group in report.Groups().Where(static group => group.Shard.ReplicationFactor > 0))
         {
-            int copies = group.Shard.Copies;
+            int copies = group.Shard.ReplicationFactor;
             bool areEnough = group.Voters.Length <= copies && group.Voters.Length >= Math.Min(copies, full.Length);
-            cluster.Demand(areEnough, SimCheck.Protocol, $"{group.Shard.Shard} has {group.Voters.Length} copies of {copies}, and {full.Length} members could have one: {string.Join(' ', group.Shard.Wanted)}");
+            cluster.Demand(areEnough, SimCheck.Protocol, $"{group.Shard.Shard} has {group.Voters.Length} copies of {copies}, and {full.Length} members could have one: {string.Join(' ', group.Shard.Desired)}");
             NodeId[] labeled = [.. full.Where(HasLabel)];
             cluster.Demand(
                 group.Voters.All(HasLabel) || labeled.All(group.Voters.Contains), SimCheck.Protocol,
                 $"{group.Shard.Shard} has a replica without the label {group.Shard.Label}, although a member with it "
-                + $"has none: {string.Join(' ', group.Shard.Wanted)}");
+                + $"has none: {string.Join(' ', group.Shard.Desired)}");
 
             // A drain waits rather than take the label from a replica.
             bool isWell = group.Voters.Where(leaving.Contains)
                 .All(holder => (HasLabel(holder) ? labeled : full).Length < copies);
-            cluster.Demand(isWell, SimCheck.Protocol, $"{group.Shard.Shard} has a copy on a member that leaves: {string.Join(' ', group.Shard.Wanted)}");
+            cluster.Demand(isWell, SimCheck.Protocol, $"{group.Shard.Shard} has a copy on a member that leaves: {string.Join(' ', group.Shard.Desired)}");
 
             bool HasLabel(NodeId node) => cluster.Options.LabelsOf(node).Satisfies(group.Shard.Label);
         }

@@ -51,7 +51,7 @@ public sealed record QuorumLoss : SimFault
         cluster.Changed += cluster.Recovery.Heard;
         cluster.Changed += (node, change) =>
         {
-            if (change.Name != NodeEvent.GivenUp) { return; }
+            if (change.Name != NodeEvent.DeclaredLost) { return; }
             cluster.Nodes[node].Later(random.Between(1, 300_000), cluster.Nodes[node].Kill);
         };
         _division = OldRegion is null ? null : new(cluster, cluster.StreamFor(nameof(DividedRegions)));
@@ -104,7 +104,7 @@ public sealed record QuorumLoss : SimFault
         if (!cluster.Recovery!.MayTearTransactions) { Bank?.CheckState(cluster, cluster, "after the takeover", 0); }
         NodeCore leader = cluster.LeaderOf(cluster.Keeper)!.Core!;
         using IReadView view = leader.OpenLocalView(cluster.Keeper)!;
-        foreach (SimNode node in cluster.Nodes.Where(node => leader.GivenUpMembers.Contains(node.Id)))
+        foreach (SimNode node in cluster.Nodes.Where(node => leader.LostMembers.Contains(node.Id)))
         {
             bool isListed = leader.Map.Members.Any(member => member.Node == node.Id) ||
                 MemberQueries.All(view).Any(member => member.Id == node.Id.Value);
@@ -152,11 +152,12 @@ public sealed record QuorumLoss : SimFault
     private bool CanRecover(SimCluster cluster, SimNode[] survivors)
     {
         if (survivors.Length == 0 || survivors.Any(static node => node.Core?.IsStopping != false)) { return false; }
-        RecoverySurvey[] surveys = [.. survivors.Select(static node => node.Core!.Survey() with { Hears = [] })];
+        RecoveryReport[] surveys =
+            [.. survivors.Select(static node => node.Core!.GetRecoveryReport() with { ReachablePeers = [] })];
         var plan = RecoveryPlan.Make(surveys);
-        return !plan.IsDone && plan.Objection is null && plan.KeepsTransactions == cluster.Options.HasStandby &&
+        return !plan.IsDone && plan.RefusalReason is null && plan.KeepsTransactions == cluster.Options.HasStandby &&
             (!cluster.Options.HasStandby || plan.Shards.All(static shard => !shard.IsLost)) &&
-            RecoveryPlan.Make(surveys, new(plan.GivenUp) { StartsEmpty = true }).Objection is null &&
+            RecoveryPlan.Make(surveys, new(plan.DeclaredLost) { StartsEmpty = true }).RefusalReason is null &&
             surveys.Any(survey => cluster.Shards.All(shard => survey.Map.Any(known => known.Shard == shard))) &&
             (LosesWrites || cluster.Recovery!.HoldEverything(survivors));
     }
@@ -208,7 +209,7 @@ public sealed record QuorumLoss : SimFault
     private void Return(SimCluster cluster, Prng random, bool waitsForEnd) => cluster.After(200_000, () =>
     {
         bool isDue = (_operator!.IsDone || !waitsForEnd) && _survivors.All(static node =>
-            node is { IsPaused: false, Core: { IsStopping: false, GivenUpMembers.IsEmpty: false } });
+            node is { IsPaused: false, Core: { IsStopping: false, LostMembers.IsEmpty: false } });
         if (!isDue)
         {
             Return(cluster, random, waitsForEnd);
@@ -240,10 +241,10 @@ public sealed record QuorumLoss : SimFault
     private static bool KnowsStandby(SimNode node) =>
         node.Core is not { } core || core.Map.Placements?.StandbyMembers.Any() == true;
 
-    private bool IsFenced(SimNode node) => _survivors.All(one => one.Core!.GivenUpMembers.Contains(node.Id));
+    private bool IsFenced(SimNode node) => _survivors.All(one => one.Core!.LostMembers.Contains(node.Id));
 
     // A member cannot ask survivors that joined after the end of its log.
-    private bool KnowsSurvivor(NodeCore core) => core.Survey().Replicas
+    private bool KnowsSurvivor(NodeCore core) => core.GetRecoveryReport().Replicas
         .Where(static replica => replica.Shard == ShardId.First || replica.Shard == ShardId.Cluster)
         .Where(static replica => !replica.Is(ReplicaStates.Removed))
         .Any(replica => replica.Places.Any(place => _survivors.Any(one => one.Id == place.Node)));

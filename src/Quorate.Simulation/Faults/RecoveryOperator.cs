@@ -29,10 +29,10 @@ internal sealed class RecoveryOperator(SimCluster cluster, Prng random, SimNode[
     /// <summary>Begins after a delay.</summary>
     public void Start(long micros) => cluster.After(micros, () =>
     {
-        var surveys = new List<RecoverySurvey>();
+        var surveys = new List<RecoveryReport>();
         foreach (SimNode node in mayBegin() ? survivors : [])
         {
-            Ask(node, RoundMicros / 4, core => surveys.Add(RecoverySurvey.Decode(core.Survey().Encode())!));
+            Ask(node, RoundMicros / 4, core => surveys.Add(RecoveryReport.Decode(core.GetRecoveryReport().Encode())!));
         }
 
         cluster.After(RoundMicros / 2, () =>
@@ -43,12 +43,12 @@ internal sealed class RecoveryOperator(SimCluster cluster, Prng random, SimNode[
     });
 
     private static string Describe(RecoveryPlan plan) =>
-        $"{string.Join(' ', plan.Survivors)}; {string.Join(' ', plan.GivenUp)}; {string.Join(' ', plan.Shards)}; "
-        + $"{plan.Objection}; {plan.Gap}; {plan.KeepsTransactions}; {plan.IsDone}; "
+        $"{string.Join(' ', plan.Survivors)}; {string.Join(' ', plan.DeclaredLost)}; {string.Join(' ', plan.Shards)}; "
+        + $"{plan.RefusalReason}; {plan.TakeoverRisk}; {plan.KeepsTransactions}; {plan.IsDone}; "
         + string.Join(' ', plan.Orders.Select(static order => Convert.ToHexString(order.Encode())));
 
     // Each survivor is the first endpoint once.
-    private void DemandOnePlan(List<RecoverySurvey> surveys, RecoveryPlan plan)
+    private void DemandOnePlan(List<RecoveryReport> surveys, RecoveryPlan plan)
     {
         for (int first = 1; first < surveys.Count; first++)
         {
@@ -57,22 +57,22 @@ internal sealed class RecoveryOperator(SimCluster cluster, Prng random, SimNode[
         }
     }
 
-    private void Step(List<RecoverySurvey> surveys)
+    private void Step(List<RecoveryReport> surveys)
     {
         if (random.Chance(1, 20)) { _request = null; }
         var plan = RecoveryPlan.Make(surveys, _request);
         DemandOnePlan(surveys, plan);
         cluster.Recovery?.Surveyed(surveys, plan);
-        State = plan.Objection ?? plan.Waiting ?? "";
+        State = plan.RefusalReason ?? plan.WaitingFor ?? "";
         cluster.Note(-1, $"recovery: {State}; {string.Join(' ', plan.Shards)}");
-        if (plan.Objection is not null)
+        if (plan.RefusalReason is not null)
         {
             _request = null;
             return;
         }
 
         IsDone = plan.IsDone && _request is not null;
-        _request ??= new(plan.GivenUp) { StartsEmpty = true, AllowsPartial = true };
+        _request ??= new(plan.DeclaredLost) { StartsEmpty = true, AllowsPartial = true };
         foreach (RecoveryOrder order in plan.Orders.Where(_ => !random.Chance(1, 10)))
         {
             long delay = random.Chance(1, 10) ? 5 * RoundMicros : RoundMicros / 4;

@@ -14,7 +14,8 @@ public sealed record RegionSwitches : SimFault
 
     internal override void Start(SimCluster cluster, Prng random, long end) =>
         Every(cluster, random, Interval, end, () => AnyNode(cluster, random).Do(static core =>
-            core.Switch(core.Map.Placements?.StandbyMembers.FirstOrDefault() ?? NodeId.None, static _ => { })));
+            core.BeginSwitchover(
+                core.Map.Placements?.StandbyMembers.FirstOrDefault() ?? NodeId.None, static _ => { })));
 
     internal override void Mend(SimCluster cluster, TimeSpan within) => cluster.RunUntil(
         static c => c.LeaderOf(ShardId.Cluster)?.Core?.Map.Placements?.Traits.Values
@@ -34,9 +35,9 @@ public sealed record RegionSwitches : SimFault
         foreach (ShardPlacements shard in table.All)
         {
             IEnumerable<NodeId> learners =
-                shard.Members.Where(static one => one.Part == ReplicaPart.Learner).Select(static one => one.Node);
+                shard.Members.Where(static one => one.Role == ReplicaRole.Learner).Select(static one => one.Node);
             cluster.Demand(
-                learners.Order().SequenceEqual(layout.HoldersOf(shard.Shard).Order()), SimCheck.Protocol,
+                learners.Order().SequenceEqual(layout.AssignedMembersOf(shard.Shard).Order()), SimCheck.Protocol,
                 $"{shard.Shard} has other learners than the standby members");
         }
     }

@@ -11,8 +11,8 @@ public sealed record StandbyMoves : SimFault
     public override ImmutableArray<string> Rows => [];
 
     /// <summary>Asks for the first step of a move.</summary>
-    internal static void Add(NodeCore core, ShardPlacements shard, NodeId to) => core.ChangeMap(
-        HostCommand.Move(new(shard.Shard, shard.WantedAt, to, NodeId.None), isStandby: true), static _ => { });
+    internal static void Add(NodeCore core, ShardPlacements shard, NodeId to) => core.ProposeMapChange(
+        HostCommand.Move(new(shard.Shard, shard.DesiredAt, to, NodeId.None), isStandby: true), static _ => { });
 
     internal override void Start(SimCluster cluster, Prng random, long end) =>
         Every(cluster, random, TimeSpan.FromSeconds(1), end, () => AnyNode(cluster, random).Do(core =>
@@ -20,9 +20,9 @@ public sealed record StandbyMoves : SimFault
             (ShardPlacements Shard, NodeId To)[] moves =
             [
                 .. from shard in core.Map.Placements?.All ?? []
-                   where shard.Wanted.SequenceEqual(shard.Members)
+                   where shard.Desired.SequenceEqual(shard.Members)
                    from member in core.Map.Placements!.StandbyMembers
-                   where shard.On(member) is null
+                   where shard.DesiredOn(member) is null
                    select (shard, member),
             ];
             if (moves.Length == 0) { return; }

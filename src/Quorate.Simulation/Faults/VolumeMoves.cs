@@ -23,15 +23,15 @@ public sealed record VolumeMoves : SimFault
             PlacementChange.Move[] moves =
             [
                 .. from volume in table.All
-                   where MayMove(cluster, map, volume.Shard) && volume.Wanted.SequenceEqual(volume.Members)
-                   from source in volume.Wanted
+                   where MayMove(cluster, map, volume.Shard) && volume.Desired.SequenceEqual(volume.Members)
+                   from source in volume.Desired
                    from target in map.Members
-                   where target.Part == ReplicaPart.Voter && volume.On(target.Node) is null
-                   select new PlacementChange.Move(volume.Shard, volume.WantedAt, target.Node, source.Node),
+                   where target.Role == ReplicaRole.Voter && volume.DesiredOn(target.Node) is null
+                   select new PlacementChange.Move(volume.Shard, volume.DesiredAt, target.Node, source.Node),
             ];
             if (moves.Length > 0) { leader.Do(core => core.Move(moves[random.Below(moves.Length)], static _ => { })); }
         });
 
     private bool MayMove(SimCluster cluster, ShardMap map, ShardId shard) =>
-        MovesAllShards ? !cluster.IsSite(shard) : map.Keyspaces.RoleOf(shard).KeepsFiles;
+        MovesAllShards ? !cluster.IsSite(shard) : map.Keyspaces.RoleOf(shard).StoresFiles;
 }

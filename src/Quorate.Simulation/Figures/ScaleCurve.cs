@@ -95,7 +95,7 @@ public static class ScaleCurve
             SetUpWithin);
         ShardId[] groups = [.. cluster.LeaderOf(ShardId.Cluster)!.Core!.Keyspaces.Shards];
         cluster.RunUntil(
-            c => groups.All(group => c.LeaderOf(group) is not null) && c.LeaderOf(ShardId.Cluster)?.Core?.Placements() is { Plan: { Steps.IsEmpty: true, Leaders.IsEmpty: true } }, SetUpWithin);
+            c => groups.All(group => c.LeaderOf(group) is not null) && c.LeaderOf(ShardId.Cluster)?.Core?.GetPlacementReport() is { Plan: { Steps.IsEmpty: true, Leaders.IsEmpty: true } }, SetUpWithin);
         return groups;
     }
 

@@ -58,7 +58,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
     {
         private readonly IChunkIndexMachine _index = machine;
 
-        public void WriteChunks(ReadOnlySpan<byte> command, ByteWriter chunks) => _index.WriteChunks(command, chunks);
+        public void WriteChunkReferences(
+            ReadOnlySpan<byte> command, ByteWriter chunks) => _index.WriteChunkReferences(command, chunks);
     }
 
     private sealed class Volume(ApplyInvariant watch, IVolumeMachine machine, ShardId shard, int node)
@@ -72,8 +73,9 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public long ChunkCount => _volume.ChunkCount;
 
-        public bool CanSpare(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard) =>
-            _volume.CanSpare(leaving, voters, isHeard);
+        public bool CanRemoveReplica(
+            ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard) =>
+            _volume.CanRemoveReplica(leaving, voters, isHeard);
     }
 
     private class Machine(ApplyInvariant watch, IStateMachine machine, ShardId shard, int node)
@@ -84,9 +86,9 @@ internal sealed class ApplyInvariant(SimCluster cluster)
         private ulong _commands;
         private int _position; // Of the current command in its entry.
 
-        public bool IsFilled => machine is ISiteMachine { IsFilled: true };
+        public bool IsCaughtUp => machine is ISiteMachine { IsCaughtUp: true };
 
-        public void Hold(SlotRange slots) => machine.Hold(slots);
+        public void SetInitialSlots(SlotRange slots) => machine.SetInitialSlots(slots);
 
         public void Open(IStoreReader store)
         {
@@ -111,11 +113,11 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public long ReplyBytes => machine.ReplyBytes;
 
-        public bool StandsAlone(ReadOnlySpan<byte> command) => machine.StandsAlone(command);
+        public bool NeedsOwnEntry(ReadOnlySpan<byte> command) => machine.NeedsOwnEntry(command);
 
         public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => machine.UrgencyOf(command);
 
-        public AccessMark Access => machine.Access;
+        public AccessVersion Access => machine.Access;
 
         public bool ChangesAccess(ReadOnlySpan<byte> command) => machine.ChangesAccess(command);
 
@@ -123,7 +125,7 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public bool NeedsQuota(ReadOnlySpan<byte> command) => machine.NeedsQuota(command);
 
-        public long Forgotten => machine.Forgotten;
+        public long GarbageCount => machine.GarbageCount;
 
         public OperationCounts Operations => machine.Operations;
 
@@ -131,30 +133,31 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public IShardTransactions? Transactions => machine.Transactions;
 
-        public bool IsInTurn(ReadOnlySpan<byte> command, IOtherShards others) => machine.IsInTurn(command, others);
+        public bool AreDependenciesMet(
+            ReadOnlySpan<byte> command, IStandbyShards others) => machine.AreDependenciesMet(command, others);
 
-        public void Rest() => machine.Rest();
+        public void TrimMemory() => machine.TrimMemory();
 
         public void PrefetchFor(ReadOnlySpan<byte> command, IStoreWriter store) => machine.PrefetchFor(command, store);
 
         public bool SortsNewestFirst => machine.SortsNewestFirst;
 
-        public ulong WrittenAt(ReadOnlySpan<byte> key) => machine.WrittenAt(key);
+        public ulong WriteSequenceOf(ReadOnlySpan<byte> key) => machine.WriteSequenceOf(key);
 
-        public bool IsBulk(ReadOnlySpan<byte> key) => machine.IsBulk(key);
+        public bool UsesValueFile(ReadOnlySpan<byte> key) => machine.UsesValueFile(key);
 
         public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => machine.HeadLength(key, value);
 
         public bool ChangesMembers(ReadOnlySpan<byte> command) => machine.ChangesMembers(command);
 
-        public bool BindsMembers(ReadOnlySpan<byte> command) =>
-            machine is IClusterMachine cluster && cluster.BindsMembers(command);
+        public bool AffectsMemberChanges(ReadOnlySpan<byte> command) =>
+            machine is IClusterMachine cluster && cluster.AffectsMemberChanges(command);
 
-        public MemberVerdict? JudgeMembers(
-            ReadOnlySpan<byte> command, ImmutableArray<MemberFact> members, NodeId fresh, IStoreReader store) =>
-            machine.JudgeMembers(command, members, fresh, store);
+        public MemberVerdict? ValidateMemberChange(
+            ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store) =>
+            machine.ValidateMemberChange(command, members, fresh, store);
 
-        public MemberVerdict Expel(NodeId member) => ((IClusterMachine)machine).Expel(member);
+        public MemberVerdict ForceRemove(NodeId member) => ((IClusterMachine)machine).ForceRemove(member);
 
         public KeyspaceList Keyspaces => machine.Keyspaces;
 
@@ -166,9 +169,9 @@ internal sealed class ApplyInvariant(SimCluster cluster)
             if (Placements is { } table) { watch.Placements.Placed(table, change, at); }
         }
 
-        public bool IsAboutCluster(ReadOnlySpan<byte> command) => machine is IClusterMachine cluster && cluster.IsAboutCluster(command);
+        public bool IsClusterCommand(ReadOnlySpan<byte> command) => machine is IClusterMachine cluster && cluster.IsClusterCommand(command);
 
-        public void RefuseElsewhere(ByteWriter reply) => ((IClusterMachine)machine).RefuseElsewhere(reply);
+        public void RejectClusterCommand(ByteWriter reply) => ((IClusterMachine)machine).RejectClusterCommand(reply);
 
         public (ReadOnlyMemory<byte> Lower, ReadOnlyMemory<byte> Upper) ClusterRecords => ((IClusterMachine)machine).ClusterRecords;
 
@@ -177,15 +180,15 @@ internal sealed class ApplyInvariant(SimCluster cluster)
         public void ConvertRows(in CommittedCommand command, IStoreWriter store) =>
             ((ISplitMachine)machine).ConvertRows(command, store);
 
-        public ReadOnlyMemory<byte> RowsOf(int slot) => ((ISplitMachine)machine).RowsOf(slot);
+        public ReadOnlyMemory<byte> SlotStartKey(int slot) => ((ISplitMachine)machine).SlotStartKey(slot);
 
         public void PrepareSplit(int slot, in CommittedCommand command, IStoreWriter store) => ((ISplitMachine)machine).PrepareSplit(slot, command, store);
 
         public bool IsPreparing(int slot) => ((ISplitMachine)machine).IsPreparing(slot);
 
-        public bool CanSplit(int slot) => ((ISplitMachine)machine).CanSplit(slot);
+        public bool IsReadyToSplit(int slot) => ((ISplitMachine)machine).IsReadyToSplit(slot);
 
-        public bool MaySplit(IStoreReader store) => ((ISplitMachine)machine).MaySplit(store);
+        public bool IsSplittable(IStoreReader store) => ((ISplitMachine)machine).IsSplittable(store);
 
         public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store) =>
             Split(slot, command: default, store);
@@ -202,19 +205,20 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public ImmutableArray<Cleanup> Cleanups => machine.Cleanups;
 
-        public bool WatchesMembers => machine.WatchesMembers;
+        public bool TracksReachability => machine.TracksReachability;
 
-        public ReadOnlyMemory<byte> ReachNotice(IEnumerable<NodeId> reachable) => machine.ReachNotice(reachable);
+        public ReadOnlyMemory<byte> EncodeReachability(
+            IEnumerable<NodeId> reachable) => machine.EncodeReachability(reachable);
 
         public bool CountsOutages => machine.CountsOutages;
 
-        public void NoteOutage(long clock, long now, long maxMilliseconds, IStoreWriter store) =>
-            machine.NoteOutage(clock, now, maxMilliseconds, store);
+        public void OnOutage(long clock, long now, long maxMilliseconds, IStoreWriter store) =>
+            machine.OnOutage(clock, now, maxMilliseconds, store);
 
-        public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store) =>
-            machine.NoteTime(clock, stamp, level, store);
+        public void OnEntryTime(long clock, HybridTime stamp, int level, IStoreWriter store) =>
+            machine.OnEntryTime(clock, stamp, level, store);
 
-        public void NoteApplied(LogIndex index, IStoreReader store) => machine.NoteApplied(index, store);
+        public void OnPublished(LogIndex index, IStoreReader store) => machine.OnPublished(index, store);
 
         public void ApplyTimer(LogIndex index, long due, int level, IStoreWriter store)
         {
@@ -223,10 +227,10 @@ internal sealed class ApplyInvariant(SimCluster cluster)
             machine.ApplyTimer(index, due, level, store);
         }
 
-        public void Finish(IStoreWriter store)
+        public void FlushBufferedWrites(IStoreWriter store)
         {
             EndEntry();
-            machine.Finish(store);
+            machine.FlushBufferedWrites(store);
         }
 
         public int FilterPrefixLength(ReadOnlySpan<byte> key) => machine.FilterPrefixLength(key);
@@ -239,7 +243,7 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public IRestoreRules? Restore => machine.Restore;
 
-        public IOldChecks? OldChecks => machine.OldChecks;
+        public ILegacyChecks? LegacyChecks => machine.LegacyChecks;
 
         private void Add(LogIndex index, ulong hash)
         {

@@ -15,7 +15,7 @@ internal static class LeaderInvariant
     public static void Check(SimCluster cluster)
     {
         cluster.RunUntil(static c => c.ReplicasAgree(), Within);
-        PlacementReport report = cluster.LeaderOf(ShardId.Cluster)!.Core!.Placements()!;
+        PlacementReport report = cluster.LeaderOf(ShardId.Cluster)!.Core!.GetPlacementReport()!;
         NodeId[] full = [.. report.Nodes.Where(IsFull).Select(static member => member.Node)];
         Dictionary<ShardId, NodeId> leaders =
             report.Table.All.ToDictionary(static one => one.Shard, one => cluster.LeaderOf(one.Shard)!.Id);
@@ -30,7 +30,7 @@ internal static class LeaderInvariant
 
         DemandStable("although an operator has chosen it");
 
-        static bool IsFull(NodeFacts member) => member is { IsVoter: true, IsHeard: true, Mode: MemberMode.Full };
+        static bool IsFull(NodeFacts member) => member is { IsVoter: true, IsReachable: true, Mode: MemberMode.Full };
 
         void DemandStable(string reason)
         {
@@ -46,13 +46,13 @@ internal static class LeaderInvariant
     public static void Pin(SimCluster cluster, ShardId shard, NodeId to)
     {
         var request = new Transfer { Shard = shard, To = to };
-        cluster.LeaderOf(shard)!.Do(core => core.HandOver(request));
+        cluster.LeaderOf(shard)!.Do(core => core.TransferAndPinLeadership(request));
         cluster.RunUntil(_ => request.IsDone, Within);
     }
 
     /// <summary>True if the planner knows the real leaders, and no wait keeps it from a transfer.</summary>
     public static bool IsPlanFinal(SimCluster cluster, PlacementReport report) => !report.Limits.BalancesLeaders
-        || (report.Resting.Count == 0 && report.Nodes.Where(static member => member.IsHeard).All(member =>
+        || (report.CoolingDown.Count == 0 && report.Nodes.Where(static member => member.IsReachable).All(member =>
             member is { Mode: not MemberMode.Maintenance, Load: { } load } && load.Shards.All(held =>
                 !held.IsUnready && held.IsLeader == (cluster.LeaderOf(held.Shard)?.Id == member.Node))));
 
@@ -81,7 +81,7 @@ internal static class LeaderInvariant
             + (2 * InZoneOf(voter) > group.Voters.Length ? 1 : 0);
     }
 
-    private sealed class Transfer : HandOverRequest
+    private sealed class Transfer : LeadershipTransferRequest
     {
         public bool IsDone { get; private set; }
 

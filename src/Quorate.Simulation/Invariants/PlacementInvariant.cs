@@ -35,9 +35,9 @@ internal sealed class PlacementInvariant
         _placedAt = at;
         foreach (ShardPlacements shard in table.All)
         {
-            _fewest[shard.Shard] = Math.Min(shard.Wanted.Count(static placement => placement.Part == ReplicaPart.Voter), _fewest.GetValueOrDefault(shard.Shard, int.MaxValue));
-            foreach (Placement wanted in shard.Wanted) { _placed[(shard.Shard, wanted.Replica.ToString())] = wanted.Node; }
-            foreach (Placement leaving in shard.Wanted.Where(placement => placement.Part == ReplicaPart.None && shard.On(placement.Node) is not null)) { _inTheWay.Add((shard.Shard, leaving.Replica.ToString())); }
+            _fewest[shard.Shard] = Math.Min(shard.Desired.Count(static placement => placement.Role == ReplicaRole.Voter), _fewest.GetValueOrDefault(shard.Shard, int.MaxValue));
+            foreach (Placement wanted in shard.Desired) { _placed[(shard.Shard, wanted.Replica.ToString())] = wanted.Node; }
+            foreach (Placement leaving in shard.Desired.Where(placement => placement.Role == ReplicaRole.None && shard.DesiredOn(placement.Node) is not null)) { _inTheWay.Add((shard.Shard, leaving.Replica.ToString())); }
         }
 
         if (change is not PlacementChange.Cluster cluster) { return; }
@@ -72,8 +72,8 @@ internal sealed class PlacementInvariant
 
     // A takeover replaces the empty replica of a split's new shard under the same id.
     private static bool IsRebuilt(SimNode node, NodeEvent change) =>
-        node.Core is { GivenUpMembers.IsEmpty: false } core && core.Reconciler.CanRebuild(change.Shard)
-        && core.Map.ReplicaOn(node.Id, change.Shard).ToString() == Field(change, "replica");
+        node.Core is { LostMembers.IsEmpty: false } core && core.Reconciler.CanRebuild(change.Shard)
+        && core.Map.ReplicaToCreateOn(node.Id, change.Shard).ToString() == Field(change, "replica");
 
     private void Created(int node, NodeEvent change)
     {

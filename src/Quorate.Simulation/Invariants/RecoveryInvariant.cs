@@ -26,9 +26,9 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
     public bool IsDivided { get; set; }
 
     /// <summary>The operator has surveyed the survivors.</summary>
-    public void Surveyed(List<RecoverySurvey> surveys, RecoveryPlan plan) =>
-        MayTearTransactions |= surveys.Exists(static survey => survey.Region is { IsDivided: true })
-            ? plan.Gap is not null
+    public void Surveyed(List<RecoveryReport> surveys, RecoveryPlan plan) =>
+        MayTearTransactions |= surveys.Exists(static survey => survey.Region is { HasPartialMembers: true })
+            ? plan.TakeoverRisk is not null
             : surveys.Exists(static survey => survey.Standby == StandbyState.CatchingUp);
 
     /// <summary>A replica's log has advanced.</summary>
@@ -44,13 +44,14 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
     public bool HoldEverything(SimNode[] survivors)
     {
         if (!cluster.Invariants.All(invariant => invariant.IsHeldBy(survivors))) { return false; }
-        ILookup<ShardId, ReplicaSurvey> replicas = cluster.Nodes
-            .SelectMany(static node => node.Core?.Survey().Replicas ?? []).ToLookup(static replica => replica.Shard);
+        ILookup<ShardId, RecoveryReplica> replicas = cluster.Nodes
+            .SelectMany(static node => node.Core?.GetRecoveryReport().Replicas ?? []).ToLookup(
+                static replica => replica.Shard);
         return _committed.All(pair => survivors[0].Core!.Keyspaces.IsDeleted(pair.Key) ||
             replicas[pair.Key].Any(replica => Holds(replica, pair.Value)));
 
         // A log that ends in the newest term is a prefix of that term's leader's log, which has all committed entries.
-        bool Holds(ReplicaSurvey replica, LogIndex committed) =>
+        bool Holds(RecoveryReplica replica, LogIndex committed) =>
             survivors.FirstOrDefault(node => node.Id == replica.Place.Node) is { } node &&
             replicas[replica.Shard].All(other => other.Term <= replica.Last.Term) &&
             _replicas.GetValueOrDefault((node.Index, replica.Shard)).Durable >= committed &&

@@ -26,24 +26,24 @@ internal sealed class SurveyedNode : SimDoorNode, INodeClient, IRecoverableNode,
     public ImmutableArray<NodeId> Peers => _node.Peers();
 
     /// <inheritdoc/>
-    public Action<CallConnection>? Taker
+    public Action<CallConnection>? AcceptHandler
     {
         set => throw new NotSupportedException("The survey takes no connections.");
     }
 
-    ICallConnections INodeClient.Calls => this;
+    ICallConnections INodeClient.CallConnections => this;
 
     /// <inheritdoc/>
     public CallConnection? Connect(NodeId peer) => null;
 
     /// <inheritdoc/>
-    public Task<RecoverySurvey> SurveyAsync() => Task.FromResult(_node.Core!.Survey());
+    public Task<RecoveryReport> GetRecoveryReportAsync() => Task.FromResult(_node.Core!.GetRecoveryReport());
 
     /// <inheritdoc/>
     public Task<string?> RecoverAsync(RecoveryOrder order) => throw new NotSupportedException("The survey only reads.");
 
     /// <inheritdoc/>
-    public bool HasGivenUp(NodeId member) => _node.Core!.GivenUpMembers.Contains(member);
+    public bool HasDeclaredLost(NodeId member) => _node.Core!.LostMembers.Contains(member);
 
     // A server notices a cut link or a silent peer within three seconds. The check is about the time after that.
     bool INodeClient.IsConnectedTo(NodeId member)

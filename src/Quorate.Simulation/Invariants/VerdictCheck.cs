@@ -102,7 +102,7 @@ internal sealed class VerdictCheck
     private bool LacksMembers(SafetyFacts facts) =>
         facts.Placement.Nodes.Any(member =>
             NodeOf(member.Node).IsLost || member is { IsVoter: false, Traits.IsStandby: false })
-        || facts.Placement.Table.All.Any(shard => shard.Copies > facts.FullMembers.Count())
+        || facts.Placement.Table.All.Any(shard => shard.ReplicationFactor > facts.FullMembers.Count())
         || (facts.StandbyMembers.Any() && StandbySafety.Shortages(facts).Any());
 
     private SimNode NodeOf(NodeId member) => _cluster.Nodes[(int)member.Value - 1];
@@ -161,13 +161,15 @@ internal sealed class VerdictCheck
         bool? isConfirmed = null;
         long end = _cluster.Now + (long)ReadTime.TotalMicroseconds;
         node.Do(core => core.Read(
-            new LivenessPhase.Read { Shard = core.Map.Keeper, Ended = done => isConfirmed = done }));
+            new LivenessPhase.Read { Shard = core.Map.MapShard, Ended = done => isConfirmed = done }));
         _cluster.RunUntil(c => isConfirmed is not null || c.Now >= end, 2 * ReadTime);
         if (node.Core is null || Now(new SafetySurvey(ServicesOf(node)).LocalAsync()) is not { } facts) { return null; }
         facts = facts with
         {
             IsConfirmed = isConfirmed == true,
-            Reports = node.Level < SafetyQuestion.Level ? null : facts.Placement.Nodes.Where(static one => one.IsHeard)
+            Reports = node.Level < SafetyQuestion.Level
+                ? null
+                : facts.Placement.Nodes.Where(static one => one.IsReachable)
                 .ToDictionary(static one => one.Node, one => ReportOf(NodeOf(one.Node))),
             Chunks = facts.Placement.Table.All.ToDictionary(static one => one.Shard, static _ => (HeldChunks[])[]),
         };
@@ -182,7 +184,7 @@ internal sealed class VerdictCheck
     // The simulated doors report no lag of chunks.
     private MemberReport ReportOf(SimNode node)
     {
-        using (node.Disk.Aside())
+        using (node.Disk.SuspendFaults())
         {
             MemberReport report = Now(SafetyQuestion.AskAsync(ServicesOf(node), node.Id, CancellationToken.None))!;
             return report with
@@ -244,7 +246,7 @@ internal sealed class VerdictCheck
 
     private void Write(ShardId shard, SortedSet<ShardId> left)
     {
-        SimNode[] holders = [.. Running.Where(node => node.Core!.Shows(shard))];
+        SimNode[] holders = [.. Running.Where(node => node.Core!.CanServe(shard))];
         if (holders.Length == 0) { return; }
         holders[_random.Below(holders.Length)].Do(core => core.Propose(new LivenessPhase.Write
         {

@@ -29,7 +29,7 @@ internal sealed class WireInvariant(SimCluster cluster)
     /// <summary>A node sends a frame.</summary>
     public void Sent(int node, ReadOnlyMemory<byte> frame)
     {
-        ulong directory = PeerFrame.DirectoryOf(frame.Span);
+        ulong directory = PeerFrame.ReadDirectoryId(frame.Span);
         if (_restarted.Remove(node, out List<ShardStatus>? shards))
         {
             foreach (ShardStatus status in shards) { CheckPromises(status, directory); }

@@ -18,7 +18,7 @@ internal sealed class EarlyAnswers
         asked.Core?.StatusOf(ShardId.First)?.LeaderNode is { } leader ? cluster.Nodes.FirstOrDefault(node => node.Id == leader) ?? asked : asked;
 
     /// <summary>What a client is told at once; null: it must wait for what the product says.</summary>
-    public LoadAnswer? Serve(SimNode node, NodeCore core, in LoadQuestion question)
+    public LoadResponse? Serve(SimNode node, NodeCore core, in LoadRequest question)
     {
         if (question.Kind == LoadKind.Eventual) { return null; }
         if (core.StatusOf(ShardId.First) is not { Role: Role.Leader }) { return new(LoadOutcome.Refused); }
@@ -27,7 +27,7 @@ internal sealed class EarlyAnswers
     }
 
     /// <summary>A write has been replicated, or never will be.</summary>
-    public void Confirmed(SimNode node, in LoadQuestion write)
+    public void Confirmed(SimNode node, in LoadRequest write)
     {
         if (Find(node, write.Key) == write.Value) { _taken.Remove((node.Index, node.Lives, write.Key)); }
     }

@@ -20,7 +20,7 @@ internal sealed class LabClients
 
     private readonly SimCluster _cluster;
     private readonly long _began;
-    private readonly LiveVerdict _verdict;
+    private readonly LiveChecker _verdict;
     private readonly LoadPlan _plan;
     private readonly Prng _random;
     private readonly EarlyAnswers? _early;
@@ -28,7 +28,7 @@ internal sealed class LabClients
     private readonly bool[] _losesAnswers;
     private readonly SortedSet<int> _keys = []; // That were asked about, of the last time.
 
-    public LabClients(SimCluster cluster, long began, LiveVerdict verdict, LabSettings settings)
+    public LabClients(SimCluster cluster, long began, LiveChecker verdict, LabSettings settings)
     {
         _cluster = cluster;
         _began = began;
@@ -47,12 +47,12 @@ internal sealed class LabClients
     private long Now => _cluster.Now - _began;
 
     /// <summary>Keys wait for their last read, or somebody for an answer.</summary>
-    public bool IsReadingAgain => _plan.HasLastReads || _clients.Exists(static client => client.IsBusy);
+    public bool IsReadingAgain => _plan.HasFinalReads || _clients.Exists(static client => client.IsBusy);
 
     /// <summary>They do something else from now on.</summary>
     public void Change(LoadSettings settings, bool isNew)
     {
-        if (Settings.IsOn && !settings.IsOn) { _verdict.Stopped(Now); }
+        if (Settings.IsOn && !settings.IsOn) { _verdict.RecordPause(Now); }
         if (isNew)
         {
             _plan.ChangeKeys();
@@ -72,8 +72,8 @@ internal sealed class LabClients
     /// <summary>All keys of the last time are read once more: if an acknowledged write is gone, it shows.</summary>
     public void ReadAgain()
     {
-        _verdict.KeysToReadAgain(); // It counts from here on. Which keys these are must not depend on when it judged.
-        _plan.ReadAgain(_keys);
+        _verdict.BeginFinalReads(); // It counts from here on. Which keys these are must not depend on when it judged.
+        _plan.QueueFinalReads(_keys);
         WakeAll();
     }
 
@@ -83,13 +83,13 @@ internal sealed class LabClients
         foreach (Client client in _clients) { Wake(client); }
     }
 
-    private bool Asks(Client client) => client.Number < Settings.Clients && (Settings.IsOn || _plan.HasLastReads);
+    private bool Asks(Client client) => client.Number < Settings.Clients && (Settings.IsOn || _plan.HasFinalReads);
 
     private void Wake(Client client)
     {
         if (client.IsBusy || !Asks(client)) { return; }
         client.IsBusy = true;
-        long at = _plan.HasLastReads ? Now + _random.Between(1_000, 10_000) : Math.Max(Now + 1, _plan.After(Settings, client.AskedAt ?? Now));
+        long at = _plan.HasFinalReads ? Now + _random.Between(1_000, 10_000) : Math.Max(Now + 1, _plan.NextRequestTime(Settings, client.AskedAt ?? Now));
         _cluster.After(at - Now, () =>
         {
             if (Asks(client)) { Ask(client); }
@@ -99,13 +99,13 @@ internal sealed class LabClients
 
     private void Ask(Client client)
     {
-        LoadQuestion question = _plan.Next(client.Number, Settings, Now);
-        if (!question.IsLast) { _keys.Add(question.Key); }
-        while (_keys.Min < _keys.Max - (SetsReadAgain * LoadPlan.Keys)) { _keys.Remove(_keys.Min); }
-        SimNode node = _cluster.Nodes.FirstOrDefault(one => NameOf(one) == Settings.Ask) ?? _cluster.Nodes[_random.Below(_cluster.Nodes.Length)];
+        LoadRequest question = _plan.Next(client.Number, Settings, Now);
+        if (!question.IsFinalRead) { _keys.Add(question.Key); }
+        while (_keys.Min < _keys.Max - (SetsReadAgain * LoadPlan.KeysPerSet)) { _keys.Remove(_keys.Min); }
+        SimNode node = _cluster.Nodes.FirstOrDefault(one => NameOf(one) == Settings.TargetNode) ?? _cluster.Nodes[_random.Below(_cluster.Nodes.Length)];
         client.AskedAt = Now;
         bool goesToLeader = _early is not null && question.Kind != LoadKind.Eventual;
-        new Call(this, client, goesToLeader ? EarlyAnswers.LeaderFor(_cluster, node) : node, question, _verdict.Asked(question, NameOf(node), Now)).Send();
+        new Call(this, client, goesToLeader ? EarlyAnswers.LeaderFor(_cluster, node) : node, question, _verdict.RecordRequest(question, NameOf(node), Now)).Send();
     }
 
     /// <summary>What a node is called.</summary>
@@ -121,7 +121,7 @@ internal sealed class LabClients
         public bool IsBusy { get; set; }
     }
 
-    private sealed class Call(LabClients clients, Client client, SimNode node, LoadQuestion question, LoadOperation operation)
+    private sealed class Call(LabClients clients, Client client, SimNode node, LoadRequest question, LoadOperation operation)
     {
         private readonly SimCluster _cluster = clients._cluster;
         private long _connection;
@@ -133,7 +133,7 @@ internal sealed class LabClients
         public void Send()
         {
             _cluster.After(Delay, Arrive);
-            _cluster.After(LoadPlan.PatienceMicros, () => End(new(LoadOutcome.Unknown)));
+            _cluster.After(LoadPlan.TimeoutMicros, () => End(new(LoadOutcome.Unknown)));
         }
 
         private void Arrive()
@@ -172,7 +172,7 @@ internal sealed class LabClients
                 Revision: outcome == RequestOutcome.Done && KvReply.TryDecode(reply.ToArray(), out KvReply? told) ? told!.Revision : 0));
         }
 
-        private LoadAnswer Read(IReadView view)
+        private LoadResponse Read(IReadView view)
         {
             using (view)
             {
@@ -184,7 +184,7 @@ internal sealed class LabClients
         }
 
         // What comes while the node runs: the client hears it a moment later, if at all.
-        private void Answer(LoadAnswer answer)
+        private void Answer(LoadResponse answer)
         {
             if (_isAnswered) { return; }
             _isAnswered = true;
@@ -192,21 +192,21 @@ internal sealed class LabClients
             if (!clients._losesAnswers[node.Index]) { _cluster.After(Delay, () => End(answer)); }
         }
 
-        private void End(LoadAnswer answer)
+        private void End(LoadResponse answer)
         {
             if (_isOver) { return; }
             _isOver = true;
             node.HangUp(_connection);
-            clients._verdict.Ended(operation, answer, clients.Now);
+            clients._verdict.RecordCompletion(operation, answer, clients.Now);
             _cluster.Trace(node.Index, "told", ((ulong)answer.Outcome << 32) | (uint)answer.Value, $"client {client.Number}, {question.Kind} of {LoadPlan.NameOf(question.Key)}: {answer}");
-            if (question.IsLast && answer.Outcome != LoadOutcome.Ok && clients._keys.Contains(question.Key)) { clients._plan.ReadAgain([question.Key]); } // Nodes that were dead need a moment.
+            if (question.IsFinalRead && answer.Outcome != LoadOutcome.Ok && clients._keys.Contains(question.Key)) { clients._plan.QueueFinalReads([question.Key]); } // Nodes that were dead need a moment.
             client.IsBusy = false;
             clients.Wake(client);
         }
 
-        private static byte[] KeyOf(in LoadQuestion question) => Encoding.ASCII.GetBytes(LoadPlan.NameOf(question.Key));
+        private static byte[] KeyOf(in LoadRequest question) => Encoding.ASCII.GetBytes(LoadPlan.NameOf(question.Key));
 
-        private static byte[] CommandOf(in LoadQuestion question)
+        private static byte[] CommandOf(in LoadRequest question)
         {
             var writer = new ByteWriter();
             new KvCommand.Put(KeyOf(question), Encoding.ASCII.GetBytes(question.Value.ToString(CultureInfo.InvariantCulture))).Encode(writer);

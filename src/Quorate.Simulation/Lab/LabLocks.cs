@@ -47,7 +47,7 @@ internal sealed class LabLocks
 
     /// <summary>The member <c>locks</c> of a scene: who may rely on having it.</summary>
     public JsonObject ToJson() => new(_holders.Where(holder => holder.Until > Now).Select(static holder => KeyValuePair.Create(
-        NameOf(holder), (JsonNode?)new JsonObject { ["from"] = LoadFigures.Seconds(holder.From), ["until"] = LoadFigures.Seconds(holder.Until) })));
+        NameOf(holder), (JsonNode?)new JsonObject { ["from"] = LoadStatistics.ToSeconds(holder.From), ["until"] = LoadStatistics.ToSeconds(holder.Until) })));
 
     /// <summary>The picture of a violation: who had it when, and what was done to the nodes.</summary>
     public JsonObject? Picture(IReadOnlyList<LoadFault> faults)
@@ -64,8 +64,8 @@ internal sealed class LabLocks
             ["operations"] = new JsonArray(Bar(NameOf(two.Had), two.HadFrom, two.HadUntil, isOdd: false), Bar(NameOf(two.Has), two.From, two.Until, isOdd: true)),
             ["faults"] = new JsonArray([.. faults.Where(fault => fault.From <= two.From && fault.To >= two.HadFrom).Select(static fault =>
             {
-                var bar = new JsonObject { ["text"] = fault.Text, ["from"] = LoadFigures.Seconds(fault.From) };
-                if (fault.To != long.MaxValue) { bar["to"] = LoadFigures.Seconds(fault.To); }
+                var bar = new JsonObject { ["text"] = fault.Text, ["from"] = LoadStatistics.ToSeconds(fault.From) };
+                if (fault.To != long.MaxValue) { bar["to"] = LoadStatistics.ToSeconds(fault.To); }
                 return (JsonNode)bar;
             })]),
             ["order"] = new JsonArray([.. order.Select(static sentence => (JsonNode)sentence)]),
@@ -76,8 +76,8 @@ internal sealed class LabLocks
     {
         ["client"] = client,
         ["text"] = "holds the lock",
-        ["from"] = LoadFigures.Seconds(from),
-        ["to"] = LoadFigures.Seconds(to),
+        ["from"] = LoadStatistics.ToSeconds(from),
+        ["to"] = LoadStatistics.ToSeconds(to),
         ["isOdd"] = isOdd,
     };
 

@@ -29,7 +29,7 @@ public sealed class LabRun : IDisposable
         Cluster.RunTo(_began = Cluster.Now + 1);
         if (settings.Models.Contains(LabModel.DisksThatOnlySay)) { WriteBack(); }
         _faults = faults;
-        Verdict = new LiveVerdict(faults);
+        Verdict = new LiveChecker(faults);
         _clients = new LabClients(Cluster, _began, Verdict, settings);
         _locks = settings.ToLocks(Cluster) is { } service ? new LabLocks(Cluster, _began, service) : null;
     }
@@ -38,7 +38,7 @@ public sealed class LabRun : IDisposable
     public SimCluster Cluster { get; }
 
     /// <summary>Judges what the clients are told.</summary>
-    public LiveVerdict Verdict { get; }
+    public LiveChecker Verdict { get; }
 
     /// <summary>The load as it is now.</summary>
     public LoadSettings Load => _clients.Settings;
@@ -53,7 +53,7 @@ public sealed class LabRun : IDisposable
     public bool IsViolated => Verdict.IsViolated || _locks is { IsViolated: true };
 
     /// <summary>The verdict in a few words, of the locks too.</summary>
-    public string Sentence => _locks is null ? Verdict.Sentence : _locks.IsViolated ? _locks.Sentence : Verdict.IsViolated ? Verdict.Sentence : $"{Verdict.Sentence}; {_locks.Sentence}";
+    public string Sentence => _locks is null ? Verdict.Summary : _locks.IsViolated ? _locks.Sentence : Verdict.IsViolated ? Verdict.Summary : $"{Verdict.Summary}; {_locks.Sentence}";
 
     /// <summary>Adds the members <c>load</c>, <c>verdict</c> and <c>locks</c> to a scene of the dashboard.</summary>
     public void AddTo(JsonObject scene)
@@ -138,7 +138,7 @@ public sealed class LabRun : IDisposable
     {
         foreach (SimNode node in Cluster.Nodes)
         {
-            node.Disk.OnlySaysThatItSyncs = true;
+            node.Disk.IgnoresSyncs = true;
             node.Disk.WriteBack();
         }
 

@@ -56,7 +56,7 @@ public sealed record SimMessage(string Kind, ulong Term, ulong Index, string Tex
 {
     internal static SimMessage Of(ReadOnlyMemory<byte> frame)
     {
-        string text = FrameText.Of(frame);
+        string text = FrameText.Format(frame);
         RaftMessage? most = null;
         PeerItem other = default;
         frame = frame[PeerFrame.HeaderBytes..];

@@ -33,7 +33,7 @@ internal sealed class SimBackup(SimCluster cluster, int position, bool isOneMome
     public bool TryRead(Action read)
     {
         ImmutableArray<SimTransactionServer> servers = cluster.Transactions!.Servers;
-        IDisposable[] asides = [.. cluster.Nodes.Select(static node => node.Disk.Aside())];
+        IDisposable[] asides = [.. cluster.Nodes.Select(static node => node.Disk.SuspendFaults())];
         bool isComplete = _isPinned;
         foreach (PinnedKeyspace keyspace in _moments.SelectMany(static moment => moment.Keyspaces.Values))
         {

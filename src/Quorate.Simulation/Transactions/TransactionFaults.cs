@@ -198,7 +198,7 @@ public sealed record KeyspaceDeleted : SimFault
     private static bool IsDrained(SimCluster cluster, ShardId shard)
     {
         if (cluster.LeaderOf(shard) is not { } leader) { return false; }
-        using (leader.Disk.Aside())
+        using (leader.Disk.SuspendFaults())
         {
             using IReadView? view = leader.Core!.OpenLocalView(shard);
             return view is not null && TransactionHead.Read(view) is { Records: 0 } head

@@ -110,8 +110,9 @@ public abstract record EtcdClientWorkload : SimWorkload
     private protected void Note(SimCluster cluster, string function, string? key, JsonObject asked, JsonObject heard)
     {
         int process = _processes++;
-        History.Add(HistoryEvent.Create(process, HistoryEventType.Invoke, function, cluster.Now, key, more: Members(asked)));
-        History.Add(HistoryEvent.Create(process, HistoryEventType.Ok, function, cluster.Now, more: Members(heard)));
+        History.Add(HistoryEvent.Create(process, HistoryEventType.Invoke, function, cluster.Now, key, extraFields: Members(asked)));
+        History.Add(
+            HistoryEvent.Create(process, HistoryEventType.Ok, function, cluster.Now, extraFields: Members(heard)));
     }
 
     private protected static (string, JsonNode?)[] Members(JsonObject json) => [.. json.Select(member => (member.Key, member.Value))];
@@ -173,7 +174,7 @@ public abstract record EtcdClientWorkload : SimWorkload
         {
             int process = alone ? _workload._processes++ : Process;
             _workload.History.Add(HistoryEvent.Create(
-                process, HistoryEventType.Invoke, function, Cluster.Now, key, value, more: Members(more ?? [])));
+                process, HistoryEventType.Invoke, function, Cluster.Now, key, value, extraFields: Members(more ?? [])));
             return new Question(this, process, function);
         }
 
@@ -202,7 +203,7 @@ public abstract record EtcdClientWorkload : SimWorkload
             private void End(HistoryEventType type, JsonNode? value, JsonObject? more)
             {
                 EtcdClientWorkload workload = session._workload;
-                workload.History.Add(HistoryEvent.Create(process, type, function, session.Cluster.Now, value: value, more: Members(more ?? [])));
+                workload.History.Add(HistoryEvent.Create(process, type, function, session.Cluster.Now, value: value, extraFields: Members(more ?? [])));
                 if (type == HistoryEventType.Fail) { workload._failed++; }
                 if (type == HistoryEventType.Info && process == session.Process) { session.Process = workload._processes++; }
             }

@@ -170,6 +170,7 @@ public sealed partial record EtcdWorkload
         }
 
         private void Note(HistoryEventType type, string function, JsonObject more) =>
-            workload.History.Add(HistoryEvent.Create(_process, type, function, _cluster.Now, more: Members(more)));
+            workload.History.Add(
+                HistoryEvent.Create(_process, type, function, _cluster.Now, extraFields: Members(more)));
     }
 }

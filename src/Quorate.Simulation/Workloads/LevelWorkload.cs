@@ -186,7 +186,7 @@ public sealed record LevelWorkload : SimWorkload
             if (level.Kind != ReadKind.Linearizable)
             {
                 LocalRead near = core.ReadLocal(shard, level, thread);
-                if (near.IsAging) { node.Later(100, () => node.Do(later => later.Renew(shard))); }
+                if (near.NeedsRenewal) { node.Later(100, () => node.Do(later => later.RenewReadProof(shard))); }
                 if (near.View is { } view)
                 {
                     Count(level.Kind, isNear: true);
@@ -238,16 +238,16 @@ public sealed record LevelWorkload : SimWorkload
         ulong least = served.Kind switch
         {
             ReadKind.Linearizable => times.Before(asked),
-            ReadKind.Bounded => times.Before(cluster.Now - (served.Behind * 1_000)),
-            ReadKind.BoundedEntries => times.Before(cluster.Now - 1_000_000) is var known && known > (ulong)served.Behind ? known - (ulong)served.Behind : 0,
+            ReadKind.Bounded => times.Before(cluster.Now - (served.Staleness * 1_000)),
+            ReadKind.BoundedEntries => times.Before(cluster.Now - 1_000_000) is var known && known > (ulong)served.Staleness ? known - (ulong)served.Staleness : 0,
             _ => 0,
         };
-        bool isEnough = served.Kind == ReadKind.Linearizable || (served.Kind == level.Kind && served.Behind <= level.MaxStaleness);
-        cluster.Trace(node.Index, "read", applied, $"{level.Kind} {level.MaxStaleness} of {shard}: {served.Kind} {served.Behind}, entry {applied}");
-        cluster.Demand(isEnough, SimCheck.Histories, $"a read of member {node.Index + 1} at {level.Kind} {level.MaxStaleness} was given {served.Kind} {served.Behind}");
+        bool isEnough = served.Kind == ReadKind.Linearizable || (served.Kind == level.Kind && served.Staleness <= level.MaxStaleness);
+        cluster.Trace(node.Index, "read", applied, $"{level.Kind} {level.MaxStaleness} of {shard}: {served.Kind} {served.Staleness}, entry {applied}");
+        cluster.Demand(isEnough, SimCheck.Histories, $"a read of member {node.Index + 1} at {level.Kind} {level.MaxStaleness} was given {served.Kind} {served.Staleness}");
         cluster.Demand(
             applied >= least, SimCheck.Histories,
-            $"member {node.Index + 1} says {served.Kind} {served.Behind} of a view of {shard} at entry {applied}, which must have entry {least}");
+            $"member {node.Index + 1} says {served.Kind} {served.Staleness} of a view of {shard} at entry {applied}, which must have entry {least}");
         look(shard, view);
     }
 

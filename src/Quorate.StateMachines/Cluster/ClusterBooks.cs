@@ -21,7 +21,7 @@ internal sealed class ClusterBooks(Catalog catalog)
     /// <summary>Reads what it keeps in memory.</summary>
     public void Open(IStoreReader store) => _keyspaces.Open(store);
 
-    /// <summary>As <see cref="IClusterMachine.IsAboutCluster"/>.</summary>
+    /// <summary>As <see cref="IClusterMachine.IsClusterCommand"/>.</summary>
     public static bool IsAbout(ReadOnlySpan<byte> command) => KvCommand.KindOf(command)
         is (>= KvCommand.Kind.MemberAdd and < (KvCommand.Kind)100) or KvCommand.Kind.KeyspacesLock
         or KvCommand.Kind.KeyspaceLabel or KvCommand.Kind.KeyspaceCreateTied
@@ -35,7 +35,8 @@ internal sealed class ClusterBooks(Catalog catalog)
 
     /// <summary>Begins a split; see <see cref="KeyspaceBook.Split"/>.</summary>
     public KvRefusal Split(
-        KvCommand.ShardSplit split, ImmutableArray<ReplicaPlace> voters, IStoreWriter store, out GroupSplit? begun) =>
+        KvCommand.ShardSplit split, ImmutableArray<ReplicaLocation> voters, IStoreWriter store,
+        out GroupSplit? begun) =>
         _keyspaces.Split(split, voters, store, out begun);
 
     /// <summary>Applies a step of a keyspace's growth. Returns the split to begin, or null.</summary>
@@ -44,7 +45,7 @@ internal sealed class ClusterBooks(Catalog catalog)
 
     /// <inheritdoc cref="KeyspaceBook.AddVolume"/>
     public void AddVolume(
-        Keyspace keyspace, ErasureScheme code, ImmutableArray<ReplicaPlace> voters, IStoreWriter store) =>
+        Keyspace keyspace, ErasureScheme code, ImmutableArray<ReplicaLocation> voters, IStoreWriter store) =>
         _keyspaces.AddVolume(keyspace, code, voters, store);
 
     /// <inheritdoc cref="KeyspaceBook.SetSites"/>

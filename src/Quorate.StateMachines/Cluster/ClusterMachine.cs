@@ -42,7 +42,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
 
         if (change is PlacementChange.BeginSplit split)
         {
-            bool isOn = Keyspaces.Find(split.Shard) is { AutoSplit.IsOn: true };
+            bool isOn = Keyspaces.Find(split.Shard) is { AutoSplit.IsEnabled: true };
             if (isOn) { BeginSplit(split.Shard, split.Slot, at, store); }
             return;
         }
@@ -174,13 +174,13 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     {
         KeyspaceList before = Keyspaces;
         if (Placements is null || before.Find(add.Keyspace) is not { } keyspace) { return; }
-        if (keyspace.Volumes.Length != add.Expected || add.Places.IsEmpty) { return; }
+        if (keyspace.Volumes.Length != add.ExpectedCount || add.Nodes.IsEmpty) { return; }
         int members = _placements.StayingMembers;
         int copies = add.IsCoded ? keyspace.Erasure.Fragments : Placements.VolumeReplicas(keyspace, members);
         int voters = add.IsCoded ? copies : Math.Min(copies, members);
-        if (_placements.Against(add.Places, voters) != KvRefusal.None) { return; }
+        if (_placements.Against(add.Nodes, voters) != KvRefusal.None) { return; }
         ErasureScheme code = add.IsCoded ? keyspace.Erasure : default;
-        _books.AddVolume(keyspace, code, _placements.VotersOn(add.Places, store), store);
+        _books.AddVolume(keyspace, code, _placements.VotersOn(add.Nodes, store), store);
         _placements.Follow(before, Keyspaces, copies, at, store);
     }
 
@@ -188,7 +188,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     private int CopiesOf(KvCommand command) => command switch
     {
         KvCommand.KeyspaceCreate create => create.Copies,
-        KvCommand.ShardSplit split => Placements!.Find(Keyspaces.Find(new ShardId(split.Shard))!.PlacedShards.First())!.Copies,
+        KvCommand.ShardSplit split => Placements!.Find(Keyspaces.Find(new ShardId(split.Shard))!.PlacedShards.First())!.ReplicationFactor,
         _ => 0,
     };
 
@@ -220,7 +220,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
             return;
         }
 
-        foreach (ShardId shard in keyspace?.PlacedShards ?? []) { ChangePlacements(new PlacementChange.Copies(shard, copies.Copies), at.Index, store); }
+        foreach (ShardId shard in keyspace?.PlacedShards ?? []) { ChangePlacements(new PlacementChange.ReplicationFactor(shard, copies.Copies), at.Index, store); }
         if (keyspace is not null) { new KvReply.Keyspace(0, keyspace.Shard.Value, keyspace.QuotaBytes).Encode(reply); }
         else { KvReply.EncodeRefused(reply, revision: 0, KvRefusal.KeyspaceNotFound); }
     }
@@ -248,10 +248,11 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     public bool ChangesMembers(ReadOnlySpan<byte> command) => ClusterBooks.ChangesMembers(command);
 
     /// <inheritdoc/>
-    public bool BindsMembers(ReadOnlySpan<byte> command) => KvCommand.KindOf(command) == KvCommand.Kind.ShardSplit;
+    public bool AffectsMemberChanges(
+        ReadOnlySpan<byte> command) => KvCommand.KindOf(command) == KvCommand.Kind.ShardSplit;
 
     /// <inheritdoc/>
-    public MemberVerdict? JudgeMembers(ReadOnlySpan<byte> command, ImmutableArray<MemberFact> members, NodeId fresh, IStoreReader store)
+    public MemberVerdict? ValidateMemberChange(ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store)
     {
         if (!KvCommand.TryDecode(KvCommand.Unwrap(command, out _).ToArray(), out KvCommand? decoded)) { return null; }
 
@@ -269,21 +270,22 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         MemberVerdict? verdict = MemberJudge.Judge(decoded, KvRefusal.None, members, fresh, store);
         if (verdict is not { Steps.IsEmpty: false } || decoded is not KvCommand.MemberRemove remove) { return verdict; }
         var node = new NodeId(remove.Id);
-        KvRefusal refusal = RemovalRules.Against(node, Keyspaces, Placements?.Serving, members);
+        KvRefusal refusal = RemovalRules.Against(node, Keyspaces, Placements?.WithoutStandby, members);
         return refusal == KvRefusal.None ? verdict : MemberJudge.Judge(decoded, refusal, members, fresh, store);
     }
 
     /// <inheritdoc/>
-    public MemberVerdict Expel(NodeId member) => MemberJudge.Expel(member);
+    public MemberVerdict ForceRemove(NodeId member) => MemberJudge.Expel(member);
 
     /// <inheritdoc/>
-    public bool IsAboutCluster(ReadOnlySpan<byte> command) => ClusterBooks.IsAbout(command);
+    public bool IsClusterCommand(ReadOnlySpan<byte> command) => ClusterBooks.IsAbout(command);
 
     /// <inheritdoc/>
-    public void RefuseElsewhere(ByteWriter reply) => KvReply.EncodeRefused(reply, revision: 0, KvRefusal.KeptElsewhere);
+    public void RejectClusterCommand(
+        ByteWriter reply) => KvReply.EncodeRefused(reply, revision: 0, KvRefusal.KeptElsewhere);
 
     /// <inheritdoc/>
-    public void Finish(IStoreWriter store)
+    public void FlushBufferedWrites(IStoreWriter store)
     {
     }
 

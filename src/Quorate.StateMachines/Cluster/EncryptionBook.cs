@@ -38,7 +38,7 @@ public static class EncryptionBook
             [.. cluster.Select(static one => one.Node).Where(node => node == reporter || before.Includes(node))];
 
         // A member that was removed still receives the writes of a shard until that shard has dropped its replica.
-        bool isRequired = cluster.Concat(table.All.SelectMany(static shard => shard.Wanted.Concat(shard.Members)))
+        bool isRequired = cluster.Concat(table.All.SelectMany(static shard => shard.Desired.Concat(shard.Members)))
             .All(replica => members.Contains(replica.Node));
         if (!isRequired && members.SetEquals(before.Members)) { return before; }
         var after = new ClusterEncryption(isRequired ? [] : members, isRequired);

@@ -5,7 +5,7 @@ namespace Quorate.StateMachines.Cluster;
 /// <summary>Chooses the splits that give a keyspace its wanted number of shards, with about equal slots.</summary>
 public static class GrowthPlan
 {
-    /// <summary>The highest <see cref="Keyspace.WantedShards"/>.</summary>
+    /// <summary>The highest <see cref="Keyspace.TargetShardCount"/>.</summary>
     public const int MaxShards = 1024;
 
     /// <summary>Returns the shard to split and the new shard's first slot; null if no split remains.</summary>
@@ -13,14 +13,14 @@ public static class GrowthPlan
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         ArgumentNullException.ThrowIfNull(layout);
-        int missing = keyspace.WantedShards - keyspace.Shards.Count();
+        int missing = keyspace.TargetShardCount - keyspace.Shards.Count();
         if (missing <= 0) { return null; }
 
         // All members will get the first shard, so its first split leaves it only its final share.
-        if (keyspace.DataRole.IsWhole)
+        if (keyspace.DataRole.IsOnlyDataShard)
         {
-            int share = SlotRange.Count / keyspace.WantedShards;
-            return (keyspace.Shard, layout.FirstShardHasData ? share : SlotRange.LowestSplit);
+            int share = SlotRange.Count / keyspace.TargetShardCount;
+            return (keyspace.Shard, layout.FirstShardHasData ? share : SlotRange.MinSplitSlot);
         }
 
         // Each missing shard goes to the shard whose parts would be widest with it.

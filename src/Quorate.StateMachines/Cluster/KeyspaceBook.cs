@@ -75,7 +75,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     private static KeyspaceList ReadKeyspaces(IStoreReader store)
     {
         ImmutableSortedSet<string> told = ReadTold(store);
-        if (!store.TryGet([CounterKind], out ReadOnlySpan<byte> counter)) { return told.IsEmpty ? KeyspaceList.Empty : new(KeyspaceList.Empty.Next, []) { Told = told }; }
+        if (!store.TryGet([CounterKind], out ReadOnlySpan<byte> counter)) { return told.IsEmpty ? KeyspaceList.Empty : new(KeyspaceList.Empty.Next, []) { CdcKeyspaces = told }; }
         var reader = new ByteReader(counter);
         byte format = reader.U8();
         var next = new ShardId(reader.VarUInt());
@@ -83,7 +83,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         var keyspaces = new List<Keyspace>();
         using ICursor cursor = store.OpenCursor([RecordKind], [RecordKind + 1]);
         for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { keyspaces.Add(Read(cursor.Key, cursor.Value)); }
-        return new KeyspaceList(next, keyspaces) { Told = told };
+        return new KeyspaceList(next, keyspaces) { CdcKeyspaces = told };
     }
 
     /// <summary>Writes the keyspaces of a new cluster.</summary>
@@ -176,7 +176,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         if (level < FeatureLevel.AutomaticSplits) { return KvRefusal.Malformed; }
         if (refusal != KvRefusal.None) { return refusal; }
         SplitPolicy policy = change.AppliedTo(changed!.AutoSplit);
-        if (!MayHave(policy, changed.IsSharded || changed.WantedShards > 0, level)) { return KvRefusal.Malformed; }
+        if (!MayHave(policy, changed.IsSharded || changed.TargetShardCount > 0, level)) { return KvRefusal.Malformed; }
         Change(changed with { AutoSplit = policy }, store);
         return KvRefusal.None;
     }
@@ -187,7 +187,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         KvRefusal refusal = Find(grow.Name, quotaBytes: 0, out found);
         if (level < FeatureLevel.KeyspaceGrowth) { return KvRefusal.Malformed; }
         if (refusal != KvRefusal.None) { return refusal; }
-        if (catalog.Find(found!.Machine)?.Slots is null || found.HasSites || List.Told.Contains(grow.Name))
+        if (catalog.Find(found!.Machine)?.Slots is null || found.HasSites || List.CdcKeyspaces.Contains(grow.Name))
         {
             return KvRefusal.KeyspaceKind;
         }
@@ -196,19 +196,20 @@ internal sealed class KeyspaceBook(Catalog catalog)
         int present = found.AllShards.Count();
         int wanted = Math.Max(grow.Shards, present);
         if (List.ShardCount + wanted - present > KeyspaceRules.MaxKeyspaces) { return KvRefusal.TooManyKeyspaces; }
-        SplitPolicy policy = found is { IsSharded: false, WantedShards: 0 } ? SplitPolicy.Standard : found.AutoSplit;
+        SplitPolicy policy =
+            found is { IsSharded: false, TargetShardCount: 0 } ? SplitPolicy.Standard : found.AutoSplit;
         if (wanted == found.Shards.Count()) { EndGrowth(found, store); }
-        else { Change(found with { WantedShards = wanted, AutoSplit = policy }, store); }
+        else { Change(found with { TargetShardCount = wanted, AutoSplit = policy }, store); }
         return KvRefusal.None;
     }
 
     /// <summary>Applies a step of a keyspace's growth. Returns the split to begin, or null.</summary>
     public (ShardId Shard, int Slot)? Grow(PlacementChange.Growth growth, IStoreWriter store)
     {
-        if (List.Find(growth.Keyspace) is not { WantedShards: > 0, Splitting: null } keyspace) { return null; }
+        if (List.Find(growth.Keyspace) is not { TargetShardCount: > 0, ActiveSplit: null } keyspace) { return null; }
         if (!keyspace.IsSharded)
         {
-            keyspace = keyspace with { ConvertedPercent = growth.Percent, GivenUpBeforeSharding = growth.GivenUp };
+            keyspace = keyspace with { ConvertedPercent = growth.Percent, LostBeforeSharding = growth.LostCount };
             Change(keyspace, store);
         }
 
@@ -237,13 +238,14 @@ internal sealed class KeyspaceBook(Catalog catalog)
     {
         told = tell.Name == KeyspaceRules.DefaultName ? new(tell.Name, ShardId.First, Catalog.KeyValue.Id, [], QuotaBytes: 0) : List.Find(tell.Name);
         if (told is null) { return KvRefusal.KeyspaceNotFound; }
-        bool hasChanges = told is { DataRole.IsWhole: true, WantedShards: 0 }
+        bool hasChanges = told is { DataRole.IsOnlyDataShard: true, TargetShardCount: 0 }
             && catalog.Find(told.Machine) is { HasChanges: true };
         if (command.Level < FeatureLevel.ChangeTopics || !hasChanges) { return KvRefusal.KeyspaceKind; }
-        if (List.Told.Contains(tell.Name) == tell.IsTold) { return KvRefusal.None; }
+        if (List.CdcKeyspaces.Contains(tell.Name) == tell.IsTold) { return KvRefusal.None; }
         if (tell.IsTold) { store.Put(ToldKeyOf(tell.Name), [Format]); }
         else { store.Delete(ToldKeyOf(tell.Name)); }
-        List = List.WithTold(tell.IsTold ? List.Told.Add(tell.Name) : List.Told.Remove(tell.Name));
+        List =
+            List.WithCdcKeyspaces(tell.IsTold ? List.CdcKeyspaces.Add(tell.Name) : List.CdcKeyspaces.Remove(tell.Name));
         return KvRefusal.None;
     }
 
@@ -262,16 +264,16 @@ internal sealed class KeyspaceBook(Catalog catalog)
     /// <param name="voters">Fresh ids on the nodes of the group's voters; none if its members are changing.</param>
     /// <param name="store">The store.</param>
     /// <param name="begun">The split, unless refused.</param>
-    public KvRefusal Split(KvCommand.ShardSplit split, ImmutableArray<ReplicaPlace> voters, IStoreWriter store, out GroupSplit? begun)
+    public KvRefusal Split(KvCommand.ShardSplit split, ImmutableArray<ReplicaLocation> voters, IStoreWriter store, out GroupSplit? begun)
     {
         begun = null;
         var parent = new ShardId(split.Shard);
         Keyspace? keyspace = List.Find(parent);
-        if (keyspace is not ({ IsSharded: true } or { WantedShards: > 0 })) { return KvRefusal.ShardNotFound; }
+        if (keyspace is not ({ IsSharded: true } or { TargetShardCount: > 0 })) { return KvRefusal.ShardNotFound; }
         if (keyspace.IsRestoring) { return KvRefusal.Restoring; }
         SlotRange slots = keyspace.SlotsOf(parent);
         int slot = split.Slot > 0 ? split.Slot : (slots.First + slots.Last + 1) / 2;
-        if (keyspace.Splitting is not null || voters.IsEmpty) { return KvRefusal.ShardBusy; }
+        if (keyspace.ActiveSplit is not null || voters.IsEmpty) { return KvRefusal.ShardBusy; }
         if (!keyspace.IsSharded)
         {
             (slots, slot) = (SlotRange.Part(0, 1), NextSplit(keyspace)!.Value.Slot);
@@ -293,7 +295,11 @@ internal sealed class KeyspaceBook(Catalog catalog)
     /// <param name="store">The store.</param>
     public void HeardOfSplit(PlacementChange.Split told, bool keepsVoters, IStoreWriter store)
     {
-        if (List.Find(told.Child) is not { Splitting: { } last } keyspace || last.Child.Shard != told.Child) { return; }
+        if (List.Find(told.Child) is not { ActiveSplit: { } last } keyspace || last.Child.Shard != told.Child)
+        {
+            return;
+        }
+
         Keyspace? changed = (last.Stage, told.Stage) switch
         {
             (SplitStage.Begun, SplitStage.Refused) => keyspace with { Splits = keyspace.Splits.Remove(last) },
@@ -311,7 +317,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
 
     /// <summary>Adds a volume, if the keyspace's kind has volumes and the cluster may have another shard.</summary>
     public void AddVolume(
-        Keyspace keyspace, ErasureScheme code, ImmutableArray<ReplicaPlace> voters, IStoreWriter store)
+        Keyspace keyspace, ErasureScheme code, ImmutableArray<ReplicaLocation> voters, IStoreWriter store)
     {
         if (List.ShardCount >= KeyspaceRules.MaxKeyspaces) { return; }
         if (catalog.Find(keyspace.Machine)?.Volumes is not { } kind) { return; }
@@ -332,7 +338,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     private void EndGrowth(Keyspace keyspace, IStoreWriter store)
     {
         SplitPolicy policy = keyspace.IsSharded ? keyspace.AutoSplit : default;
-        Change(keyspace with { WantedShards = 0, ConvertedPercent = 0, AutoSplit = policy }, store);
+        Change(keyspace with { TargetShardCount = 0, ConvertedPercent = 0, AutoSplit = policy }, store);
     }
 
     private void Change(Keyspace keyspace, IStoreWriter store)
@@ -345,7 +351,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     private void Remove(Keyspace keyspace, IStoreWriter store)
     {
         store.Delete(KeyOf(keyspace.Name));
-        if (List.Told.Contains(keyspace.Name)) { store.Delete(ToldKeyOf(keyspace.Name)); }
+        if (List.CdcKeyspaces.Contains(keyspace.Name)) { store.Delete(ToldKeyOf(keyspace.Name)); }
         if (List.Limits.ContainsKey(keyspace.Name)) { LimitRecords.Write(store, keyspace.Name, KeyspaceLimits.None); }
         List = List.Without(keyspace);
     }
@@ -357,7 +363,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
             create.Slots.IsEmpty ? SlotRange.Part(i, create.Groups) : create.Slots[i])),
     ];
 
-    private static bool MayHave(SplitPolicy policy, bool isSharded, int level) => !policy.IsOn
+    private static bool MayHave(SplitPolicy policy, bool isSharded, int level) => !policy.IsEnabled
         || (isSharded && level >= FeatureLevel.AutomaticSplits && policy is { Bytes: >= 0, BytesPerSecond: >= 0 });
 
     private static bool MayRestore(KvCommand.KeyspaceCreate create, int level) => level >= FeatureLevel.LiveRestore
@@ -385,7 +391,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
 
     private static ImmutableSortedSet<string> ReadTold(IStoreReader store)
     {
-        ImmutableSortedSet<string> told = KeyspaceList.Empty.Told;
+        ImmutableSortedSet<string> told = KeyspaceList.Empty.CdcKeyspaces;
         using ICursor cursor = store.OpenCursor([CounterKind, 0], DeletedKeyspaces.Lower);
         for (bool isValid = cursor.SeekFirst(); isValid; isValid = cursor.Next()) { told = told.Add(Encoding.ASCII.GetString(cursor.Key[1..])); }
         return told;
@@ -403,8 +409,8 @@ internal sealed class KeyspaceBook(Catalog catalog)
     {
         var value = new ByteWriter(64);
         byte format = keyspace.HasSites ? SitesFormat
-            : keyspace.WantedShards > 0 || keyspace.GivenUpBeforeSharding > 0 ? GrowthFormat
-            : keyspace.AutoSplit.IsOn ? AutoSplitFormat
+            : keyspace.TargetShardCount > 0 || keyspace.LostBeforeSharding > 0 ? GrowthFormat
+            : keyspace.AutoSplit.IsEnabled ? AutoSplitFormat
             : !keyspace.Volumes.IsEmpty || !keyspace.Erasure.IsNone ? VolumesFormat
             : keyspace.Restore is not null ? RestoredFormat
             : !keyspace.Splits.IsEmpty ? SplitFormat
@@ -447,15 +453,15 @@ internal sealed class KeyspaceBook(Catalog catalog)
         if (format >= AutoSplitFormat) { AutoSplitCodec.Write(value, keyspace.AutoSplit); }
         if (format == GrowthFormat)
         {
-            value.VarUInt((ulong)keyspace.WantedShards);
+            value.VarUInt((ulong)keyspace.TargetShardCount);
             value.VarUInt((ulong)keyspace.ConvertedPercent);
-            value.VarUInt((ulong)keyspace.GivenUpBeforeSharding);
+            value.VarUInt((ulong)keyspace.LostBeforeSharding);
         }
 
         store.Put(KeyOf(keyspace.Name), value.Written);
     }
 
-    public static void WriteVoters(ByteWriter value, ImmutableArray<ReplicaPlace> voters)
+    public static void WriteVoters(ByteWriter value, ImmutableArray<ReplicaLocation> voters)
     {
         value.VarUInt((ulong)voters.Length);
         foreach ((ReplicaId replica, NodeId node) in voters)
@@ -465,9 +471,9 @@ internal sealed class KeyspaceBook(Catalog catalog)
         }
     }
 
-    public static ImmutableArray<ReplicaPlace> ReadVoters(ref ByteReader reader)
+    public static ImmutableArray<ReplicaLocation> ReadVoters(ref ByteReader reader)
     {
-        ImmutableArray<ReplicaPlace>.Builder voters = ImmutableArray.CreateBuilder<ReplicaPlace>(reader.Count(reader.Remaining / 16));
+        ImmutableArray<ReplicaLocation>.Builder voters = ImmutableArray.CreateBuilder<ReplicaLocation>(reader.Count(reader.Remaining / 16));
         while (voters.Count < voters.Capacity) { voters.Add(new(new(reader.U64()), new(reader.U64()))); }
         return voters.MoveToImmutable();
     }
@@ -479,7 +485,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         var shard = new ShardId(reader.VarUInt());
         int machine = reader.Count(int.MaxValue);
         long quota = (long)reader.VarUInt();
-        ImmutableArray<ReplicaPlace> voters = ReadVoters(ref reader);
+        ImmutableArray<ReplicaLocation> voters = ReadVoters(ref reader);
         int groupCount = format >= ShardedFormat ? reader.Count(reader.Remaining / 3) : 0;
         ImmutableArray<KeyspaceGroup>.Builder groups = ImmutableArray.CreateBuilder<KeyspaceGroup>(groupCount);
         for (int i = 0; i < groupCount; i++) { groups.Add(new(new(reader.VarUInt()), new(reader.Count(SlotRange.Count), reader.Count(SlotRange.Count)))); }
@@ -509,9 +515,9 @@ internal sealed class KeyspaceBook(Catalog catalog)
         {
             keyspace = keyspace with
             {
-                WantedShards = reader.Count(int.MaxValue),
+                TargetShardCount = reader.Count(int.MaxValue),
                 ConvertedPercent = reader.Count(100),
-                GivenUpBeforeSharding = reader.Count(int.MaxValue),
+                LostBeforeSharding = reader.Count(int.MaxValue),
             };
         }
 

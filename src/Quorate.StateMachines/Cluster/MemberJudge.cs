@@ -13,14 +13,14 @@ public static class MemberJudge
     /// <summary>Most learners at a time; etcd's --max-learners.</summary>
     public const int MaxLearners = 1;
 
-    /// <summary>Decides about a command; see <see cref="IClusterMachine.JudgeMembers"/>. The verdict is final: nobody asks again who sent it.</summary>
+    /// <summary>Decides about a command; see <see cref="IClusterMachine.ValidateMemberChange"/>. The verdict is final: nobody asks again who sent it.</summary>
     /// <param name="command">The command.</param>
     /// <param name="denied">Why its sender may not change members; None if it may.</param>
     /// <param name="members">All members, in order of id.</param>
     /// <param name="fresh">An id for a new member.</param>
     /// <param name="store">What the leader has applied.</param>
     public static MemberVerdict? Judge(
-        KvCommand command, KvRefusal denied, ImmutableArray<MemberFact> members, NodeId fresh, IStoreReader store)
+        KvCommand command, KvRefusal denied, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store)
     {
         var group = new Group(members, store);
         switch (command)
@@ -41,7 +41,7 @@ public static class MemberJudge
         }
     }
 
-    /// <summary>See <see cref="IClusterMachine.Expel"/>.</summary>
+    /// <summary>See <see cref="IClusterMachine.ForceRemove"/>.</summary>
     public static MemberVerdict Expel(NodeId member) => Judged(
         new KvCommand.MemberRemove(member.Value, KvRefusal.None), KvRefusal.None, MemberStepKind.Remove, member);
 
@@ -52,9 +52,9 @@ public static class MemberJudge
         return new MemberVerdict(writer.Detach(), refusal == KvRefusal.None ? [new MemberStep(kind, node)] : []);
     }
 
-    private readonly ref struct Group(ImmutableArray<MemberFact> members, IStoreReader store)
+    private readonly ref struct Group(ImmutableArray<MemberHealth> members, IStoreReader store)
     {
-        private readonly ImmutableArray<MemberFact> _members = members;
+        private readonly ImmutableArray<MemberHealth> _members = members;
         private readonly IStoreReader _store = store;
 
         public KvRefusal AgainstAdding(KvCommand.MemberAdd add)
@@ -65,9 +65,9 @@ public static class MemberJudge
             // A single member may always be joined by a second one, or no cluster could grow from one.
             bool isSecond = voters == 1 && started == 1;
             if (!add.IsLearner && !isSecond && started < Majority(voters + 1)) { return KvRefusal.NotEnoughStarted; }
-            foreach (MemberFact member in _members)
+            foreach (MemberHealth member in _members)
             {
-                if (!member.IsLearner && !member.IsHeard) { return KvRefusal.Unhealthy; }
+                if (!member.IsLearner && !member.IsReachable) { return KvRefusal.Unhealthy; }
             }
 
             if (MemberBook.HasUrlOfOther(_store, add.PeerUrls, id: 0)) { return KvRefusal.PeerUrlExists; }
@@ -77,7 +77,7 @@ public static class MemberJudge
 
         public KvRefusal AgainstPromoting(NodeId node)
         {
-            MemberFact? found = Find(node);
+            MemberHealth? found = Find(node);
             if (found is { IsInSync: false, IsLearner: true }) { return KvRefusal.LearnerNotReady; }
             int voters = _members.Count(static member => !member.IsLearner);
             if (Started(except: NodeId.None) + 1 < Majority(voters + 1)) { return KvRefusal.NotEnoughStarted; }
@@ -86,20 +86,20 @@ public static class MemberJudge
 
         public KvRefusal AgainstRemoving(NodeId node)
         {
-            MemberFact? found = Find(node);
+            MemberHealth? found = Find(node);
             if (found is { IsLearner: true }) { return KvRefusal.None; }
             int left = _members.Count(member => !member.IsLearner && member.Node != node);
             if (Started(except: node) < Majority(left)) { return KvRefusal.NotEnoughStarted; }
             if (found is not { } member) { return KvRefusal.MemberNotFound; }
 
             // Who is not heard takes no part in a majority, so the group loses nothing.
-            int heardWithout = _members.Count(other => !other.IsLearner && other.IsHeard && other.Node != node);
-            return member.IsHeard && heardWithout < Majority(left) ? KvRefusal.Unhealthy : KvRefusal.None;
+            int heardWithout = _members.Count(other => !other.IsLearner && other.IsReachable && other.Node != node);
+            return member.IsReachable && heardWithout < Majority(left) ? KvRefusal.Unhealthy : KvRefusal.None;
         }
 
-        private MemberFact? Find(NodeId node)
+        private MemberHealth? Find(NodeId node)
         {
-            foreach (MemberFact member in _members)
+            foreach (MemberHealth member in _members)
             {
                 if (member.Node == node) { return member; }
             }
@@ -111,7 +111,7 @@ public static class MemberJudge
         private int Started(NodeId except)
         {
             int count = 0;
-            foreach (MemberFact member in _members)
+            foreach (MemberHealth member in _members)
             {
                 if (member.IsLearner || member.Node == except) { continue; }
                 if (MemberStore.Find(_store, member.Node.Value) is { Name.Length: > 0 }) { count++; }

@@ -64,7 +64,7 @@ internal sealed class PlacementBook
         switch (change)
         {
             case PlacementChange.Cluster cluster when Table is null:
-                if (cluster.Begins) { Begin(cluster.All, keyspaces, at, store); }
+                if (cluster.ActivatesMap) { Begin(cluster.All, keyspaces, at, store); }
                 break;
             case PlacementChange.Cluster cluster:
                 ImmutableArray<Placement> before = _cluster;
@@ -74,24 +74,25 @@ internal sealed class PlacementBook
                 if (Table!.DistributesStandby) { FillStandbys(Table.All, keyspaces, at, store); }
                 break;
             case PlacementChange.Place place when Table?.Find(place.Shard) is { } shard && MayChange(shard, place):
-                ImmutableArray<Placement> wanted = With(shard.Wanted, place.Node, place.Part, store);
-                if (wanted.Any(static placement => placement.Part == ReplicaPart.Voter)) { Want(shard, wanted, at, store); }
+                ImmutableArray<Placement> wanted = With(shard.Desired, place.Node, place.Role, store);
+                if (wanted.Any(static placement => placement.Role == ReplicaRole.Voter)) { Want(shard, wanted, at, store); }
                 WriteCluster(store);
                 break;
             case PlacementChange.Move move when Table?.Find(move.Shard) is { } shard && MayMove(shard, move):
-                bool fits = Table.SiteFits(keyspaces, move.Shard, move.To, move.MayLeaveRegion);
+                bool fits = Table.SiteRulesAllow(keyspaces, move.Shard, move.To, move.MayLeaveRegion);
                 if (move.To != NodeId.None && !fits) { break; }
-                ImmutableArray<Placement> left = move.From == NodeId.None ? shard.Wanted : With(shard.Wanted, move.From, ReplicaPart.None, store);
-                ImmutableArray<Placement> moved = move.To == NodeId.None ? left : With(left, move.To, ReplicaPart.Voter, store);
-                if (moved.Any(static placement => placement.Part == ReplicaPart.Voter)) { Want(shard, moved, at, store); }
+                ImmutableArray<Placement> left = move.From == NodeId.None ? shard.Desired : With(shard.Desired, move.From, ReplicaRole.None, store);
+                ImmutableArray<Placement> moved = move.To == NodeId.None ? left : With(left, move.To, ReplicaRole.Voter, store);
+                if (moved.Any(static placement => placement.Role == ReplicaRole.Voter)) { Want(shard, moved, at, store); }
                 WriteCluster(store);
                 break;
-            case PlacementChange.Copies copies when Table?.Find(copies.Shard) is { } shard:
-                Write(shard with { Copies = copies.Count }, store);
+            case PlacementChange.ReplicationFactor copies when Table?.Find(copies.Shard) is { } shard:
+                Write(shard with { ReplicationFactor = copies.Count }, store);
                 if (keyspaces.Find(copies.Shard) is { } keyspace) { ResizeVolumes([keyspace], store); }
                 break;
             case PlacementChange.Mode mode when Table is not null && _cluster.Any(member => member.Node == mode.Node):
-                Know(Table.TraitsOf(mode.Node) with { Mode = mode.Is, Until = mode.Until }, store);
+                Know(Table.TraitsOf(mode.Node) with { Mode = mode.NewMode, MaintenanceEnd = mode.MaintenanceEnd },
+                    store);
                 ResizeVolumes(keyspaces.All.Concat(keyspaces.Restoring), store);
                 break;
             case PlacementChange.Describe told when Table is not null && _cluster.Any(member => member.Node == told.Node):
@@ -99,15 +100,15 @@ internal sealed class PlacementBook
                     Table.TraitsOf(told.Node) with { Zone = told.Zone, Weight = told.Weight, Labels = told.Labels },
                     store);
                 break;
-            case PlacementChange.Report report when Table?.Find(report.Shard) is { } shard && report.WantedAt == shard.WantedAt && report.At >= shard.MembersAt:
+            case PlacementChange.Report report when Table?.Find(report.Shard) is { } shard && report.DesiredAt == shard.DesiredAt && report.At >= shard.MembersAt:
                 // Whoever leads the group later knows what is wanted, too: it does not take back who is dropped here. Placements.md.
-                ImmutableArray<Placement> listed = [.. shard.Wanted.Where(placement => placement.Part != ReplicaPart.None || report.Members.Any(member => member.Replica == placement.Replica))];
-                ImmutableArray<Placement> kept = listed.Length < shard.Wanted.Length ? WithCalledBack(listed, report.Members, shard.Copies) : listed;
-                if (!Table.DistributesStandby) { kept = WithStandbys(shard with { Wanted = kept }, keyspaces, store); }
-                Write(shard with { Wanted = kept, WantedAt = kept == listed ? shard.WantedAt : at, Members = report.Members, MembersAt = report.At }, store);
+                ImmutableArray<Placement> listed = [.. shard.Desired.Where(placement => placement.Role != ReplicaRole.None || report.Members.Any(member => member.Replica == placement.Replica))];
+                ImmutableArray<Placement> kept = listed.Length < shard.Desired.Length ? WithCalledBack(listed, report.Members, shard.ReplicationFactor) : listed;
+                if (!Table.DistributesStandby) { kept = WithStandbys(shard with { Desired = kept }, keyspaces, store); }
+                Write(shard with { Desired = kept, DesiredAt = kept == listed ? shard.DesiredAt : at, Members = report.Members, MembersAt = report.At }, store);
                 break;
             case PlacementChange.Reinstate found when Table?.Find(found.Shard) is { } shard:
-                if (found.WantedAt == shard.WantedAt) { Reinstate(shard, found.Replicas, at, store); }
+                if (found.DesiredAt == shard.DesiredAt) { Reinstate(shard, found.Replicas, at, store); }
                 break;
             case PlacementChange.SkipIds when Table is not null:
                 _next += SkippedIds;
@@ -123,8 +124,8 @@ internal sealed class PlacementBook
                 break;
             case PlacementChange.StandbyMove { Step: var step } when Table?.Find(step.Shard) is { } shard:
                 if (!StandbyPlaces.MayMove(Table, keyspaces, step)) { break; }
-                ImmutableArray<Placement> rest = With(shard.Wanted, step.From, ReplicaPart.None, store);
-                Want(shard, step.To == NodeId.None ? rest : With(rest, step.To, ReplicaPart.Learner, store), at, store);
+                ImmutableArray<Placement> rest = With(shard.Desired, step.From, ReplicaRole.None, store);
+                Want(shard, step.To == NodeId.None ? rest : With(rest, step.To, ReplicaRole.Learner, store), at, store);
                 WriteCluster(store);
                 break;
             case PlacementChange.Switch planned when Table is not null:
@@ -139,7 +140,7 @@ internal sealed class PlacementBook
     /// <summary>Ties a keyspace's shards to a label, or unties them. The planner then moves their replicas.</summary>
     public void Tie(Keyspace keyspace, string label, IStoreWriter store)
     {
-        foreach (ShardId id in keyspace.ShardsWhere(static role => role.Replicas != ReplicaRule.AllMembers))
+        foreach (ShardId id in keyspace.ShardsWhere(static role => role.Replicas != ReplicaCountRule.AllMembers))
         {
             ShardPlacements shard = Table!.Find(id)!;
             if (shard.Label != label) { Write(shard with { Label = label }, store); }
@@ -149,7 +150,7 @@ internal sealed class PlacementBook
     /// <summary>Takes a shard's replication factor and label away. The planner then gives it to all members.</summary>
     public void PlaceEverywhere(ShardId id, IStoreWriter store)
     {
-        if (Table?.Find(id) is { } shard) { Write(shard with { Copies = 0, Label = "" }, store); }
+        if (Table?.Find(id) is { } shard) { Write(shard with { ReplicationFactor = 0, Label = "" }, store); }
     }
 
     // Replicated volumes follow their keyspace and the size of the cluster. The planner then adds or drops replicas.
@@ -157,11 +158,11 @@ internal sealed class PlacementBook
     {
         foreach (Keyspace keyspace in keyspaces)
         {
-            foreach (ShardId elastic in keyspace.ShardsWhere(static role => role.Replicas == ReplicaRule.Elastic))
+            foreach (ShardId elastic in keyspace.ShardsWhere(static role => role.Replicas == ReplicaCountRule.Elastic))
             {
                 int copies = Table!.VolumeReplicas(keyspace, StayingMembers);
                 ShardPlacements shard = Table.Find(elastic)!;
-                if (shard.Copies != copies) { Write(shard with { Copies = copies }, store); }
+                if (shard.ReplicationFactor != copies) { Write(shard with { ReplicationFactor = copies }, store); }
             }
         }
     }
@@ -169,50 +170,50 @@ internal sealed class PlacementBook
     // The new version voids reports that are on their way, and the next report counts however short the log has become.
     private void Reinstate(ShardPlacements shard, ImmutableArray<Placement> replicas, LogIndex at, IStoreWriter store)
     {
-        ImmutableArray<Placement> wanted = shard.Wanted;
+        ImmutableArray<Placement> wanted = shard.Desired;
         foreach (Placement replica in replicas.Where(replica => Has(replica.Node)))
         {
             wanted = replica.Replica.IsNone
-                ? With(wanted, replica.Node, replica.Part, store)
+                ? With(wanted, replica.Node, replica.Role, store)
                 : [.. wanted.Select(known => Reinstated(known, replica))];
         }
 
-        Write(shard with { Wanted = wanted, WantedAt = at, MembersAt = LogIndex.Zero }, store);
+        Write(shard with { Desired = wanted, DesiredAt = at, MembersAt = LogIndex.Zero }, store);
         WriteCluster(store);
 
         // A node has one replica of a shard at most, so a replica that stays calls off its successor.
         static Placement Reinstated(Placement known, Placement replica) =>
             known.Node != replica.Node ? known
             : known.Replica == replica.Replica ? replica
-            : replica.Part == ReplicaPart.None ? known
-            : known with { Part = ReplicaPart.None };
+            : replica.Role == ReplicaRole.None ? known
+            : known with { Role = ReplicaRole.None };
     }
 
     // Who was to get a copy has gone instead: whoever was to give up its own for that, and still votes, keeps it. No leader takes that vote while the one that has gone is listed and
     // nobody else is to get one (GroupChange), so what the group has told still holds.
     private ImmutableArray<Placement> WithCalledBack(ImmutableArray<Placement> wanted, ImmutableArray<Placement> members, int copies)
     {
-        Placement[] voters = [.. wanted.Where(static placement => placement.Part == ReplicaPart.Voter)];
+        Placement[] voters = [.. wanted.Where(static placement => placement.Role == ReplicaRole.Voter)];
         if (!voters.All(members.Contains)) { return wanted; }
         Placement[] back =
         [
-            .. wanted.Where(placement => placement.Part == ReplicaPart.None && members.Contains(placement with { Part = ReplicaPart.Voter }) && Has(placement.Node) && wanted.Count(other => other.Node == placement.Node) == 1)
+            .. wanted.Where(placement => placement.Role == ReplicaRole.None && members.Contains(placement with { Role = ReplicaRole.Voter }) && Has(placement.Node) && wanted.Count(other => other.Node == placement.Node) == 1)
                 .Take(copies - voters.Length),
         ];
-        return back.Aggregate(wanted, static (all, placement) => all.Replace(placement, placement with { Part = ReplicaPart.Voter }));
+        return back.Aggregate(wanted, static (all, placement) => all.Replace(placement, placement with { Role = ReplicaRole.Voter }));
     }
 
     // A node that is to give up a replica does so first: the group would have to do without it until the next one is filled.
     private bool MayChange(ShardPlacements shard, PlacementChange.Place place) =>
-        _cluster.Any(member => member.Node == place.Node) && !shard.Wanted.Any(placement => placement.Node == place.Node && placement.Part == ReplicaPart.None);
+        _cluster.Any(member => member.Node == place.Node) && !shard.Desired.Any(placement => placement.Node == place.Node && placement.Role == ReplicaRole.None);
 
     // Whoever is to get one has none, has given back the last one, and is to keep what it gets.
     private bool MayMove(ShardPlacements shard, PlacementChange.Move move) =>
-        shard.WantedAt == move.WantedAt && (move.From == NodeId.None || shard.On(move.From) is not null) &&
-        (move.To == NodeId.None || (MayGet(move.To) && shard.Wanted.All(placement => placement.Node != move.To)));
+        shard.DesiredAt == move.DesiredAt && (move.From == NodeId.None || shard.DesiredOn(move.From) is not null) &&
+        (move.To == NodeId.None || (MayGet(move.To) && shard.Desired.All(placement => placement.Node != move.To)));
 
     private bool MayGet(NodeId node) =>
-        _cluster.Any(member => member.Node == node && member.Part == ReplicaPart.Voter) && Table!.TraitsOf(node).Mode != MemberMode.Leaving;
+        _cluster.Any(member => member.Node == node && member.Role == ReplicaRole.Voter) && Table!.TraitsOf(node).Mode != MemberMode.Leaving;
 
     /// <summary>True of a member of the cluster, a learner too.</summary>
     public bool Has(NodeId node) => _cluster.Any(member => member.Node == node);
@@ -225,28 +226,28 @@ internal sealed class PlacementBook
     /// <summary>Ids for the first voters of a new shard, in the order of the nodes. Given out only if the shard is there afterwards: see <see cref="Follow(KeyspaceList, KeyspaceList, int, LogIndex, IStoreWriter)"/>.</summary>
     /// <param name="places">Where they are to be; empty: on all that are to stay.</param>
     /// <param name="store">The state.</param>
-    public ImmutableArray<ReplicaPlace> VotersOn(ImmutableArray<NodeId> places, IStoreReader store)
+    public ImmutableArray<ReplicaLocation> VotersOn(ImmutableArray<NodeId> places, IStoreReader store)
     {
-        NodeId[] full = [.. _cluster.Where(static member => member.Part == ReplicaPart.Voter && member.Node != NodeId.None).Select(static member => member.Node)];
+        NodeId[] full = [.. _cluster.Where(static member => member.Role == ReplicaRole.Voter && member.Node != NodeId.None).Select(static member => member.Node)];
         NodeId[] staying = [.. full.Where(node => places.IsEmpty ? MayGet(node) : places.Contains(node))];
         return VotersAt(staying.Length > 0 ? staying : full, store);
     }
 
     /// <summary>The same on exactly these members.</summary>
-    public ImmutableArray<ReplicaPlace> VotersAt(IEnumerable<NodeId> members, IStoreReader store)
+    public ImmutableArray<ReplicaLocation> VotersAt(IEnumerable<NodeId> members, IStoreReader store)
     {
         ulong next = _next;
-        ImmutableArray<ReplicaPlace> voters = [.. members.Select(node => new ReplicaPlace(Fresh(store), node))];
+        ImmutableArray<ReplicaLocation> voters = [.. members.Select(node => new ReplicaLocation(Fresh(store), node))];
         _next = next;
         return voters;
     }
 
     /// <summary>Ids for the first voters of a shard that begins with a part of another one, on the same nodes; none if that one's members are about to change. Given out as above.</summary>
-    public ImmutableArray<ReplicaPlace> VotersBeside(ShardId shard, IStoreReader store)
+    public ImmutableArray<ReplicaLocation> VotersBeside(ShardId shard, IStoreReader store)
     {
-        if (Table?.Find(shard) is not { } known || !known.Wanted.SequenceEqual(known.Members)) { return []; }
+        if (Table?.Find(shard) is not { } known || !known.Desired.SequenceEqual(known.Members)) { return []; }
         ulong next = _next;
-        ImmutableArray<ReplicaPlace> voters = [.. known.Wanted.Where(static member => member.Part == ReplicaPart.Voter).Select(member => new ReplicaPlace(Fresh(store), member.Node))];
+        ImmutableArray<ReplicaLocation> voters = [.. known.Desired.Where(static member => member.Role == ReplicaRole.Voter).Select(member => new ReplicaLocation(Fresh(store), member.Node))];
         _next = next;
         return voters;
     }
@@ -271,18 +272,18 @@ internal sealed class PlacementBook
             }
             else if (!isPlaced)
             {
-                int own = keyspace.RoleOf(shard).Replicas == ReplicaRule.AllMembers ? 0 : copies;
-                ImmutableArray<ReplicaPlace> voters = keyspace.VotersOf(shard);
-                ImmutableArray<Placement> wanted = [.. voters.Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaPart.Voter))];
-                foreach (ReplicaPlace voter in voters) { _next = Math.Max(_next, voter.Replica.Value + 1); }
+                int own = keyspace.RoleOf(shard).Replicas == ReplicaCountRule.AllMembers ? 0 : copies;
+                ImmutableArray<ReplicaLocation> voters = keyspace.VotersOf(shard);
+                ImmutableArray<Placement> wanted = [.. voters.Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaRole.Voter))];
+                foreach (ReplicaLocation voter in voters) { _next = Math.Max(_next, voter.Replica.Value + 1); }
                 foreach (Placement member in _cluster.Where(member => own == 0 && !IsLeaving(member.Node) && voters.All(voter => voter.Node != member.Node)))
                 {
-                    wanted = With(wanted, member.Node, member.Part, store);
+                    wanted = With(wanted, member.Node, member.Role, store);
                 }
 
                 string label = own == 0 ? "" : Table.LabelOf(keyspace);
-                Write(new(shard, wanted, at, [], LogIndex.Zero) { Copies = own, Label = label }, store);
-                bool needsIndex = Table.DistributesStandby && keyspace.RoleOf(shard).KeepsFiles;
+                Write(new(shard, wanted, at, [], LogIndex.Zero) { ReplicationFactor = own, Label = label }, store);
+                bool needsIndex = Table.DistributesStandby && keyspace.RoleOf(shard).StoresFiles;
                 if (needsIndex && Table.Find(keyspace.Shard) is { } index) { FillStandbys([index], after, at, store); }
                 FillStandbys([Table.Find(shard)!], after, at, store);
             }
@@ -305,23 +306,23 @@ internal sealed class PlacementBook
 
     private void Follow(ImmutableArray<Placement> cluster, LogIndex at, IStoreWriter store)
     {
-        Placement[] gone = [.. _cluster.Where(member => cluster.All(other => other.Node != member.Node)).Select(static member => member with { Part = ReplicaPart.None })];
+        Placement[] gone = [.. _cluster.Where(member => cluster.All(other => other.Node != member.Node)).Select(static member => member with { Role = ReplicaRole.None })];
         Placement[] changed = [.. cluster.Except(_cluster), .. gone];
         if (changed.Length == 0) { return; }
         SortedSet<NodeId> known = [.. _cluster.Select(static member => member.Node)];
         _cluster = cluster;
         foreach (ShardPlacements shard in Table!.All)
         {
-            ImmutableArray<Placement> wanted = shard.Wanted;
+            ImmutableArray<Placement> wanted = shard.Desired;
 
             // Where one is lost, those that had given up theirs get another: there may be nobody else left. Unless it is the planner who looks for a place.
-            bool isLost = gone.Any(member => shard.On(member.Node) is not null);
-            IEnumerable<Placement> changes = shard.Copies > 0 ? changed.Where(member => shard.On(member.Node) is not null)
+            bool isLost = gone.Any(member => shard.DesiredOn(member.Node) is not null);
+            IEnumerable<Placement> changes = shard.ReplicationFactor > 0 ? changed.Where(member => shard.DesiredOn(member.Node) is not null)
                 : isLost ? gone.Concat(cluster.Where(member => !IsLeaving(member.Node)))
-                : changed.Where(member => !known.Contains(member.Node) || shard.On(member.Node) is not null);
+                : changed.Where(member => !known.Contains(member.Node) || shard.DesiredOn(member.Node) is not null);
             foreach (Placement member in changes)
             {
-                wanted = With(wanted, member.Node, member.Part, store);
+                wanted = With(wanted, member.Node, member.Role, store);
             }
 
             Want(shard, wanted, at, store);
@@ -353,7 +354,7 @@ internal sealed class PlacementBook
     // A replica that votes on a standby member after a recovery keeps its vote.
     private ImmutableArray<Placement> WithStandbys(ShardPlacements shard, KeyspaceList keyspaces, IStoreReader store) =>
         StandbyPlaces.Missing(Table!, keyspaces, shard)
-            .Aggregate(shard.Wanted, (all, member) => With(all, member, ReplicaPart.Learner, store));
+            .Aggregate(shard.Desired, (all, member) => With(all, member, ReplicaRole.Learner, store));
 
     private bool IsLeaving(NodeId node) => Table!.TraitsOf(node).Mode == MemberMode.Leaving;
 
@@ -364,14 +365,14 @@ internal sealed class PlacementBook
     }
 
     // A replica that is to leave is not called back here, since its group may have let it go: another one comes in its place.
-    private ImmutableArray<Placement> With(ImmutableArray<Placement> wanted, NodeId node, ReplicaPart part, IStoreReader store)
+    private ImmutableArray<Placement> With(ImmutableArray<Placement> wanted, NodeId node, ReplicaRole part, IStoreReader store)
     {
         foreach (Placement known in wanted)
         {
-            if (known.Node == node && known.Part != ReplicaPart.None) { return wanted.Replace(known, known with { Part = part }); }
+            if (known.Node == node && known.Role != ReplicaRole.None) { return wanted.Replace(known, known with { Role = part }); }
         }
 
-        return part == ReplicaPart.None ? wanted : [.. wanted.Add(new(Fresh(store), node, part)).OrderBy(static placement => placement.Replica)];
+        return part == ReplicaRole.None ? wanted : [.. wanted.Add(new(Fresh(store), node, part)).OrderBy(static placement => placement.Replica)];
     }
 
     // Replicas made by older builds have the number of their node, which a removed one may have had, too.
@@ -383,7 +384,7 @@ internal sealed class PlacementBook
 
     private void Want(ShardPlacements shard, ImmutableArray<Placement> wanted, LogIndex at, IStoreWriter store)
     {
-        if (!wanted.SequenceEqual(shard.Wanted)) { Write(shard with { Wanted = wanted, WantedAt = at }, store); }
+        if (!wanted.SequenceEqual(shard.Desired)) { Write(shard with { Desired = wanted, DesiredAt = at }, store); }
     }
 
     private void WriteCluster(IStoreWriter store)
@@ -399,13 +400,14 @@ internal sealed class PlacementBook
     private void Write(ShardPlacements shard, IStoreWriter store)
     {
         var value = new ByteWriter(128);
-        byte format = shard.Label.Length > 0 ? FormatWithLabel : shard.Copies == 0 ? Format : FormatWithCopies;
+        byte format =
+            shard.Label.Length > 0 ? FormatWithLabel : shard.ReplicationFactor == 0 ? Format : FormatWithCopies;
         value.U8(format);
-        value.VarUInt(shard.WantedAt.Value);
-        Placement.WriteAll(value, shard.Wanted);
+        value.VarUInt(shard.DesiredAt.Value);
+        Placement.WriteAll(value, shard.Desired);
         value.VarUInt(shard.MembersAt.Value);
         Placement.WriteAll(value, shard.Members);
-        if (format >= FormatWithCopies) { value.VarUInt((ulong)shard.Copies); }
+        if (format >= FormatWithCopies) { value.VarUInt((ulong)shard.ReplicationFactor); }
         if (format == FormatWithLabel) { value.Text(shard.Label); }
         store.Put(KeyOf(shard.Shard), value.Written);
         Table = Table!.With(shard);
@@ -426,7 +428,7 @@ internal sealed class PlacementBook
             $"the placements of a shard have {value.Length} bytes, format {format}");
         return new(new(BinaryPrimitives.ReadUInt64BigEndian(key[1..])), wanted, wantedAt, members, membersAt)
         {
-            Copies = copies,
+            ReplicationFactor = copies,
             Label = label,
         };
     }

@@ -13,18 +13,19 @@ internal static class RemovalRules
     /// <param name="table">Where replicas are; null as long as all members have one of each shard.</param>
     /// <param name="members">All members, as the leader hears them.</param>
     public static KvRefusal Against(
-        NodeId node, KeyspaceList keyspaces, PlacementTable? table, ImmutableArray<MemberFact> members)
+        NodeId node, KeyspaceList keyspaces, PlacementTable? table, ImmutableArray<MemberHealth> members)
     {
         if (IsNeededToSplit(node, keyspaces, members)) { return KvRefusal.Unhealthy; }
         if (table is null) { return KvRefusal.None; }
-        var heard = members.ToImmutableSortedDictionary(static member => member.Node, static member => member.IsHeard);
+        var heard =
+            members.ToImmutableSortedDictionary(static member => member.Node, static member => member.IsReachable);
         bool holdsSite = false;
         foreach (ShardPlacements shard in Needing(node, keyspaces, table, members))
         {
             if (keyspaces.SiteOf(shard.Shard) is not { } site) { return KvRefusal.Unhealthy; }
             var census = new SiteCensus(keyspaces.Find(shard.Shard)!, table, heard);
-            if (shard.Copies != 1 && !census.IsSilent(site)) { return KvRefusal.Unhealthy; }
-            holdsSite |= !census.CanSpare(site, node);
+            if (shard.ReplicationFactor != 1 && !census.IsUnreachable(site)) { return KvRefusal.Unhealthy; }
+            holdsSite |= !census.CanDeclareLost(site, node);
         }
 
         KvRefusal refusal = ForVolumes(node, keyspaces, table, members);
@@ -32,10 +33,10 @@ internal static class RemovalRules
     }
 
     /// <summary>True if a group that a split is making could not begin without the member: it makes no replica of what it is to give up, and few others have what that begins with.</summary>
-    private static bool IsNeededToSplit(NodeId node, KeyspaceList keyspaces, ImmutableArray<MemberFact> members)
+    private static bool IsNeededToSplit(NodeId node, KeyspaceList keyspaces, ImmutableArray<MemberHealth> members)
     {
-        SortedSet<NodeId> others = [.. members.Where(member => member.IsHeard && member.Node != node).Select(static member => member.Node)];
-        return keyspaces.All.Any(keyspace => keyspace.Splitting is { Stage: SplitStage.Begun } begun
+        SortedSet<NodeId> others = [.. members.Where(member => member.IsReachable && member.Node != node).Select(static member => member.Node)];
+        return keyspaces.All.Any(keyspace => keyspace.ActiveSplit is { Stage: SplitStage.Begun } begun
             && begun.Voters.Any(voter => voter.Node == node) && 2 * begun.Voters.Count(voter => others.Contains(voter.Node)) <= begun.Voters.Length);
     }
 
@@ -44,17 +45,17 @@ internal static class RemovalRules
     /// member that runs must be drained. One that is down may go, because no member can be added before.
     /// </summary>
     private static KvRefusal ForVolumes(
-        NodeId node, KeyspaceList keyspaces, PlacementTable table, ImmutableArray<MemberFact> members)
+        NodeId node, KeyspaceList keyspaces, PlacementTable table, ImmutableArray<MemberHealth> members)
     {
         SortedSet<NodeId> others = [.. members.Select(static member => member.Node).Where(other => other != node)];
         foreach (ShardPlacements shard in table.All)
         {
-            if (keyspaces.RoleOf(shard.Shard) is not { KeepsFiles: true } role) { continue; }
-            if (shard.Wanted.All(replica => replica.Node != node)) { continue; }
-            if (members.Any(member => member.Node == node && member.IsHeard)) { return KvRefusal.HoldsVolumes; }
+            if (keyspaces.RoleOf(shard.Shard) is not { StoresFiles: true } role) { continue; }
+            if (shard.Desired.All(replica => replica.Node != node)) { continue; }
+            if (members.Any(member => member.Node == node && member.IsReachable)) { return KvRefusal.HoldsVolumes; }
 
             // A volume that a recovery has left with too few replicas has nothing more to lose.
-            int left = shard.Wanted.Count(replica => others.Contains(replica.Node));
+            int left = shard.Desired.Count(replica => others.Contains(replica.Node));
             if (left == role.Erasure.Data - 1) { return KvRefusal.HoldsLastFragments; }
         }
 
@@ -63,10 +64,10 @@ internal static class RemovalRules
 
     /// <summary>The shards that would lose their majority, or their last copy, with the member.</summary>
     private static IEnumerable<ShardPlacements> Needing(
-        NodeId node, KeyspaceList keyspaces, PlacementTable table, ImmutableArray<MemberFact> members)
+        NodeId node, KeyspaceList keyspaces, PlacementTable table, ImmutableArray<MemberHealth> members)
     {
         SortedSet<NodeId> all = [.. members.Select(static member => member.Node)];
-        SortedSet<NodeId> heard = [.. members.Where(static member => member.IsHeard).Select(static member => member.Node)];
+        SortedSet<NodeId> heard = [.. members.Where(static member => member.IsReachable).Select(static member => member.Node)];
         return table.All.Where(shard => IsNeededBy(shard) || IsNeededAmong(shard.UnreportedVoters(keyspaces)));
 
         bool IsNeededAmong(ImmutableArray<Placement> voters) =>
@@ -76,11 +77,12 @@ internal static class RemovalRules
         // told yet.
         bool IsNeededBy(ShardPlacements shard)
         {
-            ImmutableArray<Placement> told = shard.Members.IsEmpty ? shard.Wanted : shard.Members;
-            bool mayVote = told.Any(holder => holder.Node == node && holder.Part == ReplicaPart.Voter) || shard.Wanted.Any(wanted => wanted.Node == node && wanted.Part != ReplicaPart.Learner);
+            ImmutableArray<Placement> told = shard.Members.IsEmpty ? shard.Desired : shard.Members;
+            bool mayVote = told.Any(holder => holder.Node == node && holder.Role == ReplicaRole.Voter) || shard.Desired.Any(wanted => wanted.Node == node && wanted.Role != ReplicaRole.Learner);
             bool canLetGo = AreEnough(told.Where(IsVoter), without: NodeId.None); // Its own vote may be needed for that.
-            IEnumerable<Placement> staying = told.Where(holder => shard.PartOf(holder.Replica) == ReplicaPart.Voter);
-            return mayVote && !(canLetGo && AreEnough(told.Where(IsVoter), node) && AreEnough(shard.Wanted.Where(IsVoter), node) && AreEnough(staying, node));
+            IEnumerable<Placement> staying =
+                told.Where(holder => shard.DesiredRoleOf(holder.Replica) == ReplicaRole.Voter);
+            return mayVote && !(canLetGo && AreEnough(told.Where(IsVoter), node) && AreEnough(shard.Desired.Where(IsVoter), node) && AreEnough(staying, node));
         }
 
         bool AreEnough(IEnumerable<Placement> voters, NodeId without)
@@ -89,6 +91,6 @@ internal static class RemovalRules
             return 2 * others.Count(heard.Contains) > others.Length;
         }
 
-        static bool IsVoter(Placement placement) => placement.Part == ReplicaPart.Voter;
+        static bool IsVoter(Placement placement) => placement.Role == ReplicaRole.Voter;
     }
 }

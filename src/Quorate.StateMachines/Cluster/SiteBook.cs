@@ -10,8 +10,8 @@ internal sealed class SiteBook(ClusterBooks books, PlacementBook placements)
     /// <summary>Why a keyspace cannot begin with these sites; None if it can.</summary>
     public KvRefusal Against(KvCommand.KeyspaceCreate create, int level)
     {
-        bool isSound = create is { Groups: 1, Copies: 0, Places.IsEmpty: true, Sites: [{ IsAdded: false }, ..] }
-            && create.Quorums.Fit(create.Sites.Length)
+        bool isSound = create is { Groups: 1, Copies: 0, Places.IsEmpty: true, Sites: [{ IsAddedLater: false }, ..] }
+            && create.Quorums.AreValidFor(create.Sites.Length)
             && KeyspaceRules.AreSiteRegions([.. create.Sites.Select(static site => site.Region)]);
         if (!isSound) { return KvRefusal.Malformed; }
 
@@ -30,7 +30,7 @@ internal sealed class SiteBook(ClusterBooks books, PlacementBook placements)
     /// <summary>Gives a keyspace its sites, in the entry that creates it.</summary>
     public void Create(KvCommand.KeyspaceCreate create, LogIndex at, IStoreWriter store)
     {
-        foreach (SitePlace place in create.Sites)
+        foreach (SitePlacement place in create.Sites)
         {
             Keyspace keyspace = books.Keyspaces.FindAny(create.Name)!;
             ImmutableArray<KeyspaceSite> sites = keyspace.Sites.Add(NewSite(place, store));
@@ -56,7 +56,8 @@ internal sealed class SiteBook(ClusterBooks books, PlacementBook placements)
 
         if (change.Added is { } place)
         {
-            if (!CanBegin(place) || place.Members.Any(placements.Table!.OtherSites(keyspace, change.Removed).Contains))
+            if (!CanBegin(place)
+                || place.Members.Any(placements.Table!.MembersOfOtherSites(keyspace, change.Removed).Contains))
             {
                 return KvRefusal.KeyspacePlaces;
             }
@@ -78,9 +79,9 @@ internal sealed class SiteBook(ClusterBooks books, PlacementBook placements)
             return;
         }
 
-        if (change.IsFilled)
+        if (change.IsCaughtUp)
         {
-            ImmutableArray<KeyspaceSite> sites = keyspace.Sites.Replace(site, site with { IsFilling = false });
+            ImmutableArray<KeyspaceSite> sites = keyspace.Sites.Replace(site, site with { IsCatchingUp = false });
             Write(keyspace with { Sites = sites }, copies: 0, at, store);
             return;
         }
@@ -88,20 +89,23 @@ internal sealed class SiteBook(ClusterBooks books, PlacementBook placements)
         if (!change.Members.IsEmpty && !HasMembers(new(site.Region, change.Members))) { return; }
         ImmutableArray<NodeId> members = !change.Members.IsEmpty
             ? change.Members
-            : [.. placed.Wanted.Where(static one => one.Part == ReplicaPart.Voter).Select(static one => one.Node)];
-        if (!members.IsEmpty) { _ = Exchange(keyspace, site, new(site.Region, members), placed.Copies, at, store); }
+            : [.. placed.Desired.Where(static one => one.Role == ReplicaRole.Voter).Select(static one => one.Node)];
+        if (!members.IsEmpty)
+        {
+            _ = Exchange(keyspace, site, new(site.Region, members), placed.ReplicationFactor, at, store);
+        }
     }
 
     private KvRefusal Exchange(
-        Keyspace keyspace, KeyspaceSite? removed, SitePlace? place, int copies, LogIndex at, IStoreWriter store)
+        Keyspace keyspace, KeyspaceSite? removed, SitePlacement? place, int copies, LogIndex at, IStoreWriter store)
     {
         if (keyspace.IsRestoring) { return KvRefusal.Restoring; }
         ImmutableArray<KeyspaceSite> sites = keyspace.Sites;
         int position = removed is null ? sites.Length : sites.IndexOf(removed);
         if (removed is not null) { sites = sites.RemoveAt(position); }
-        if (sites.All(static site => site.IsFilling)) { return KvRefusal.LastFilledSite; }
-        if (place is not null) { sites = sites.Insert(position, NewSite(place with { IsAdded = true }, store)); }
-        if (!keyspace.Quorums.Fit(sites.Length)
+        if (sites.All(static site => site.IsCatchingUp)) { return KvRefusal.LastFilledSite; }
+        if (place is not null) { sites = sites.Insert(position, NewSite(place with { IsAddedLater = true }, store)); }
+        if (!keyspace.Quorums.AreValidFor(sites.Length)
             || !KeyspaceRules.AreSiteRegions([.. sites.Select(static site => site.Region)]))
         {
             return KvRefusal.Malformed;
@@ -111,18 +115,18 @@ internal sealed class SiteBook(ClusterBooks books, PlacementBook placements)
         return KvRefusal.None;
     }
 
-    private bool CanBegin(SitePlace place) =>
-        HasMembers(place) && place.Members.All(member => placements.Table!.TraitsOf(member).IsIn(place.Region));
+    private bool CanBegin(SitePlacement place) =>
+        HasMembers(place) && place.Members.All(member => placements.Table!.TraitsOf(member).IsInRegion(place.Region));
 
-    private bool HasMembers(SitePlace place) =>
+    private bool HasMembers(SitePlacement place) =>
         (place.Region.Length == 0 ? place.Members.Length == 1 : !place.Members.IsEmpty)
         && placements.Against(place.Members, place.Members.Length) == KvRefusal.None;
 
-    private KeyspaceSite NewSite(SitePlace place, IStoreReader store) =>
+    private KeyspaceSite NewSite(SitePlacement place, IStoreReader store) =>
         new(books.Keyspaces.Next, place.Region, placements.VotersAt(place.Members, store))
         {
-            IsAdded = place.IsAdded,
-            IsFilling = place.IsAdded,
+            IsAddedLater = place.IsAddedLater,
+            IsCatchingUp = place.IsAddedLater,
         };
 
     private void Write(Keyspace keyspace, int copies, LogIndex at, IStoreWriter store)

@@ -17,8 +17,8 @@ internal static class SiteCodec
             writer.VarUInt(site.Shard.Value);
             writer.Text(site.Region);
             KeyspaceBook.WriteVoters(writer, site.Voters);
-            writer.Bool(site.IsAdded);
-            writer.Bool(site.IsFilling);
+            writer.Bool(site.IsAddedLater);
+            writer.Bool(site.IsCatchingUp);
         }
     }
 
@@ -30,8 +30,8 @@ internal static class SiteCodec
         {
             sites[i] = new(new(reader.VarUInt()), reader.Text(), KeyspaceBook.ReadVoters(ref reader))
             {
-                IsAdded = reader.Bool(),
-                IsFilling = reader.Bool(),
+                IsAddedLater = reader.Bool(),
+                IsCatchingUp = reader.Bool(),
             };
         }
 
@@ -59,13 +59,13 @@ internal static class SiteCodec
     {
         WriteQuorums(writer, create.Quorums);
         writer.VarUInt((ulong)create.Sites.Length);
-        foreach (SitePlace place in create.Sites) { WritePlace(writer, place); }
+        foreach (SitePlacement place in create.Sites) { WritePlace(writer, place); }
     }
 
-    public static (SiteQuorums Quorums, ImmutableArray<SitePlace> Sites) ReadCreation(ref ByteReader reader)
+    public static (SiteQuorums Quorums, ImmutableArray<SitePlacement> Sites) ReadCreation(ref ByteReader reader)
     {
         SiteQuorums quorums = ReadQuorums(ref reader);
-        var places = new SitePlace[reader.Count(KeyspaceSite.MaxCount)];
+        var places = new SitePlacement[reader.Count(KeyspaceSite.MaxCount)];
         for (int i = 0; i < places.Length; i++) { places[i] = ReadPlace(ref reader); }
         return (quorums, [.. places]);
     }
@@ -79,19 +79,19 @@ internal static class SiteCodec
     private static SiteQuorums ReadQuorums(ref ByteReader reader) =>
         new(reader.Count(KeyspaceSite.MaxCount), reader.Count(KeyspaceSite.MaxCount));
 
-    private static void WritePlace(ByteWriter writer, SitePlace place)
+    private static void WritePlace(ByteWriter writer, SitePlacement place)
     {
         writer.Text(place.Region);
-        writer.Bool(place.IsAdded);
+        writer.Bool(place.IsAddedLater);
         writer.VarUInt((ulong)place.Members.Length);
         foreach (NodeId member in place.Members) { writer.U64(member.Value); }
     }
 
-    private static SitePlace ReadPlace(ref ByteReader reader)
+    private static SitePlacement ReadPlace(ref ByteReader reader)
     {
         (string region, bool isAdded) = (reader.Text(), reader.Bool());
         var members = new NodeId[reader.Count(KeyspaceRules.MostCopies)];
         for (int i = 0; i < members.Length; i++) { members[i] = new(reader.U64()); }
-        return new(region, [.. members]) { IsAdded = isAdded };
+        return new(region, [.. members]) { IsAddedLater = isAdded };
     }
 }

@@ -9,14 +9,15 @@ internal static class StandbyPlaces
     public static IEnumerable<NodeId> Missing(PlacementTable table, KeyspaceList keyspaces, ShardPlacements shard)
     {
         var layout = new StandbyLayout(table, keyspaces);
-        List<NodeId> holders = [.. layout.Members.Where(member => shard.On(member) is not null)];
-        (int held, int factor) = (holders.Count, layout.FactorOf(shard.Shard));
+        List<NodeId> holders = [.. layout.Members.Where(member => shard.DesiredOn(member) is not null)];
+        (int held, int factor) = (holders.Count, layout.ReplicationFactorOf(shard.Shard));
         if (factor == layout.Members.Count) { return layout.Members.Except(holders); }
 
         // The holders of the old shard create the new one from its half.
-        if (keyspaces.Find(shard.Shard)?.SplitInto(shard.Shard) is { Stage: SplitStage.Begun } split && held == 0)
+        if (keyspaces.Find(shard.Shard)?.SplitThatCreated(shard.Shard) is { Stage: SplitStage.Begun } split
+            && held == 0)
         {
-            return layout.HoldersOf(split.Parent);
+            return layout.AssignedMembersOf(split.Parent);
         }
 
         ulong first = shard.Shard.Value * (ulong)factor;
@@ -36,13 +37,13 @@ internal static class StandbyPlaces
     {
         var layout = new StandbyLayout(table, keyspaces);
         ShardPlacements shard = table.Find(move.Shard)!;
-        IReadOnlyList<NodeId> holders = layout.HoldersOf(move.Shard);
-        return table.DistributesStandby && shard.WantedAt == move.WantedAt
-            && keyspaces.Find(move.Shard)?.Splitting?.Parent != move.Shard
+        IReadOnlyList<NodeId> holders = layout.AssignedMembersOf(move.Shard);
+        return table.DistributesStandby && shard.DesiredAt == move.DesiredAt
+            && keyspaces.Find(move.Shard)?.ActiveSplit?.Parent != move.Shard
             && (move.From == NodeId.None
-                || (holders.Contains(move.From) && shard.On(move.From) is { Part: ReplicaPart.Learner }))
+                || (holders.Contains(move.From) && shard.DesiredOn(move.From) is { Role: ReplicaRole.Learner }))
             && (move.To == NodeId.None
-                ? holders.Count > layout.FactorOf(move.Shard)
-                : table.IsStandby(move.To) && shard.Wanted.All(one => one.Node != move.To));
+                ? holders.Count > layout.ReplicationFactorOf(move.Shard)
+                : table.IsStandby(move.To) && shard.Desired.All(one => one.Node != move.To));
     }
 }

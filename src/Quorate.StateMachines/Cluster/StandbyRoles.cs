@@ -8,7 +8,7 @@ internal static class StandbyRoles
 {
     /// <summary>See <see cref="PlacementChange.StandBy"/>.</summary>
     public static MemberTraits[] Enroll(PlacementTable table, ImmutableArray<Placement> members, NodeId node) =>
-        PartOf(node, members) == ReplicaPart.Learner && !table.IsStandby(node)
+        PartOf(node, members) == ReplicaRole.Learner && !table.IsStandby(node)
             ? [table.TraitsOf(node) with { Standby = StandbyRole.Standby }]
             : [];
 
@@ -16,10 +16,10 @@ internal static class StandbyRoles
     public static MemberTraits[] Switch(PlacementTable table, ImmutableArray<Placement> members, NodeId to) =>
         !table.IsStandby(to) || table.Traits.Values.Any(IsSwitching) ? [] :
         [
-            .. members.Where(member => member.Part == ReplicaPart.Voter || table.IsStandby(member.Node))
+            .. members.Where(member => member.Role == ReplicaRole.Voter || table.IsStandby(member.Node))
                 .Select(member => table.TraitsOf(member.Node) with
                 {
-                    Standby = member.Part == ReplicaPart.Voter ? StandbyRole.Demoting : StandbyRole.Promoting,
+                    Standby = member.Role == ReplicaRole.Voter ? StandbyRole.Demoting : StandbyRole.Promoting,
                 }),
         ];
 
@@ -39,8 +39,8 @@ internal static class StandbyRoles
 
         MemberTraits? Changed(MemberTraits member) => (member, PartOf(member.Node, members)) switch
         {
-            ({ IsStandby: true }, ReplicaPart.Voter) => member with { Standby = StandbyRole.None, StandbyNumber = 0 },
-            ({ Standby: StandbyRole.Demoting }, ReplicaPart.Learner) => member with
+            ({ IsStandby: true }, ReplicaRole.Voter) => member with { Standby = StandbyRole.None, StandbyNumber = 0 },
+            ({ Standby: StandbyRole.Demoting }, ReplicaRole.Learner) => member with
             {
                 Standby = StandbyRole.Standby,
 
@@ -69,6 +69,6 @@ internal static class StandbyRoles
     private static bool IsSwitching(MemberTraits member) =>
         member.Standby is StandbyRole.Promoting or StandbyRole.Demoting;
 
-    private static ReplicaPart PartOf(NodeId node, ImmutableArray<Placement> members) =>
-        members.FirstOrDefault(member => member.Node == node).Part;
+    private static ReplicaRole PartOf(NodeId node, ImmutableArray<Placement> members) =>
+        members.FirstOrDefault(member => member.Node == node).Role;
 }

@@ -31,7 +31,7 @@ internal sealed class TieBook(PlacementBook placements)
         Keyspace keyspace = Find(keyspaces, tie.Name)!;
         foreach (ShardId shard in tie.Copies > 0 ? keyspace.PlacedShards : [])
         {
-            placements.Change(new PlacementChange.Copies(shard, tie.Copies), keyspaces, at, store);
+            placements.Change(new PlacementChange.ReplicationFactor(shard, tie.Copies), keyspaces, at, store);
         }
 
         placements.Tie(keyspace, tie.Label, store);
@@ -42,7 +42,9 @@ internal sealed class TieBook(PlacementBook placements)
         name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : keyspaces.Find(name);
 
     private static KvRefusal Against(string label, bool hasFactor) =>
-        !MemberLabels.IsLabel(label) ? KvRefusal.Malformed : hasFactor ? KvRefusal.None : KvRefusal.LabelNeedsReplicas;
+        !MemberLabels.IsValidLabel(label)
+            ? KvRefusal.Malformed
+            : hasFactor ? KvRefusal.None : KvRefusal.LabelNeedsReplicas;
 
     // A site without a region has exactly one replica.
     private KvRefusal Against(KvCommand.KeyspaceLabel tie, Keyspace keyspace) =>
@@ -50,5 +52,5 @@ internal sealed class TieBook(PlacementBook placements)
         : tie.Copies > 1 && keyspace.RoleOf(placed.Shard) is { IsRedundant: true, Region: null or "" }
             ? KvRefusal.KeyspacePlaces
         : tie.Label.Length == 0 ? KvRefusal.None
-        : Against(tie.Label, hasFactor: tie.Copies > 0 || placed.Copies > 0);
+        : Against(tie.Label, hasFactor: tie.Copies > 0 || placed.ReplicationFactor > 0);
 }

@@ -25,7 +25,7 @@ internal static class TraitsBook
         {
             var reader = new ByteReader(cursor.Value);
             byte format = reader.U8();
-            var traits = new MemberTraits(new(BinaryPrimitives.ReadUInt64BigEndian(cursor.Key[1..])), reader.Text(), (long)reader.VarUInt()) { Mode = (MemberMode)reader.U8(), Until = (long)reader.VarUInt() };
+            var traits = new MemberTraits(new(BinaryPrimitives.ReadUInt64BigEndian(cursor.Key[1..])), reader.Text(), (long)reader.VarUInt()) { Mode = (MemberMode)reader.U8(), MaintenanceEnd = (long)reader.VarUInt() };
             if (format >= FormatWithLabels) { traits = traits with { Labels = MemberLabels.Parse(reader.Text()) }; }
             if (format == FormatWithRole)
             {
@@ -51,7 +51,7 @@ internal static class TraitsBook
         value.Text(traits.Zone);
         value.VarUInt((ulong)traits.Weight);
         value.U8((byte)traits.Mode);
-        value.VarUInt((ulong)traits.Until);
+        value.VarUInt((ulong)traits.MaintenanceEnd);
         if (format >= FormatWithLabels) { value.Text(traits.Labels.ToString()); }
         if (format == FormatWithRole)
         {

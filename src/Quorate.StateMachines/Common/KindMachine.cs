@@ -39,7 +39,7 @@ public abstract class KindMachine
     public long ReplyBytes { get; protected set; }
 
     /// <inheritdoc cref="IStateMachine.Access"/>
-    public AccessMark Access => Users.Mark;
+    public AccessVersion Access => Users.Mark;
 
     /// <inheritdoc cref="IStateMachine.Restore"/>
     public IRestoreRules Restore => field ??= new RecordRestore(Dumps, IsHousekeeping, CompleteRestore);
@@ -103,7 +103,7 @@ public abstract class KindMachine
             return;
         }
 
-        (AccessMark before, long revision) = (Access, Users.Revision);
+        (AccessVersion before, long revision) = (Access, Users.Revision);
         if (!_common.TryApply(command, store, reply)) { ApplyOwn(command, store, reply); }
         else if (Access.Sequence != 0 && revision != Users.Revision)
         {

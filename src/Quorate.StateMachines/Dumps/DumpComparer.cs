@@ -138,7 +138,7 @@ public sealed class DumpComparer(IReadView view, DumpHeader header, DumpContent 
             ReadOnlySpan<byte> lower = from.Bytes();
             ReadOnlySpan<byte> upper = from.Bytes();
             UInt128 note = NoteOf(upper, RowHash.Read(ref from));
-            bool isUnchanged = view.FindNote(lower, upper) == note;
+            bool isUnchanged = view.FindRangeDigest(lower, upper) == note;
             _notes[lower.ToArray()] = isUnchanged ? note : 0;
             if (isUnchanged)
             {
@@ -176,7 +176,7 @@ public sealed class DumpComparer(IReadView view, DumpHeader header, DumpContent 
     private void End()
     {
         _notes.TryAdd([], UInt128.Zero);
-        view.KeepNotes([.. _notes.Select(static one => (one.Key, one.Value))]);
+        view.CacheRangeDigests([.. _notes.Select(static one => (one.Key, one.Value))]);
     }
 
     // The store ends a range at the next note, so a note must not match if that is not the end of its segment.

@@ -87,7 +87,7 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
     public SiteQuorums Quorums =>
         new(byte.CreateSaturating(NumberAfter(WriteMark)), byte.CreateSaturating(NumberAfter(ReadMark)));
 
-    /// <summary>The shard's <see cref="HistoryEpoch.ReachedAt"/>; 0 if it was never restored or recovered.</summary>
+    /// <summary>The shard's <see cref="HistoryEpoch.MinUnixTimeAt"/>; 0 if it was never restored or recovered.</summary>
     public long EpochReached => NumberAfter(EpochMark);
 
     /// <summary>Id of the keyspace's kind.</summary>
@@ -160,7 +160,7 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
 
     // Only the first header counts, because the sites can change while a dump is written.
     private bool HasSoundSites() => Group.Number > 0 || (Group.IsWhole
-        ? KeyspaceRules.AreSiteRegions(Sites) && Quorums.Fit(Sites.Length) && Group.Count <= Sites.Length + 1
+        ? KeyspaceRules.AreSiteRegions(Sites) && Quorums.AreValidFor(Sites.Length) && Group.Count <= Sites.Length + 1
         : Sites.IsEmpty);
 
     private static string Marked(string mark, long number) =>

@@ -10,7 +10,7 @@ namespace Quorate.StateMachines.KeyValue;
 /// Beginning one overwrites all of it, whatever was there: a replica whose record is wrong, or that did not know of the one before, is
 /// right again. So it is no part of what is compared: a state keeps its hash as long as nobody writes.
 /// </remarks>
-internal sealed class CheckBook : IOldChecks
+internal sealed class CheckBook : ILegacyChecks
 {
     /// <summary>First byte of its record's key.</summary>
     public const byte Kind = 0x0C;
@@ -37,7 +37,7 @@ internal sealed class CheckBook : IOldChecks
     {
         if (Last?.With(command.At, command.Report) is not { } more) { return false; }
         Set(more, store);
-        return more.EndsInDoubt;
+        return more.BecameUndecided;
     }
 
     private void Set(StateCheck check, IStoreWriter store)

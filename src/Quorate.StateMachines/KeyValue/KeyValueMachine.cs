@@ -146,7 +146,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     public bool IsUnfinished => _removal.IsUnfinished;
 
     /// <inheritdoc/>
-    public bool StandsAlone(ReadOnlySpan<byte> command) => KvCommand.DeletesRange(KvCommand.Unwrap(command, out _));
+    public bool NeedsOwnEntry(ReadOnlySpan<byte> command) => KvCommand.DeletesRange(KvCommand.Unwrap(command, out _));
 
     private void ApplyOther(ReadOnlyMemory<byte> payload, in KvCaller caller, in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
@@ -185,7 +185,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     public bool SortsNewestFirst => true;
 
     /// <inheritdoc/>
-    public ulong WrittenAt(ReadOnlySpan<byte> key) => VersionKeys.IsVersion(key) ? unchecked((ulong)VersionKeys.Revision(key)) : 0;
+    public ulong WriteSequenceOf(ReadOnlySpan<byte> key) => VersionKeys.IsVersion(key) ? unchecked((ulong)VersionKeys.Revision(key)) : 0;
 
     /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => KvCommand.KindOf(command) switch
@@ -203,7 +203,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     };
 
     /// <inheritdoc/>
-    public AccessMark Access => _auth.Mark;
+    public AccessVersion Access => _auth.Mark;
 
     /// <inheritdoc/>
     public bool ChangesAccess(ReadOnlySpan<byte> command) =>
@@ -216,20 +216,20 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     public bool ChangesMembers(ReadOnlySpan<byte> command) => ClusterBooks.ChangesMembers(command);
 
     /// <inheritdoc/>
-    public MemberVerdict Expel(NodeId member) => MemberJudge.Expel(member);
+    public MemberVerdict ForceRemove(NodeId member) => MemberJudge.Expel(member);
 
     /// <inheritdoc/>
-    public bool IsAboutCluster(ReadOnlySpan<byte> command) => ClusterBooks.IsAbout(command);
+    public bool IsClusterCommand(ReadOnlySpan<byte> command) => ClusterBooks.IsAbout(command);
 
     /// <inheritdoc/>
-    public void RefuseElsewhere(ByteWriter reply) => Refuse(reply, KvRefusal.KeptElsewhere);
+    public void RejectClusterCommand(ByteWriter reply) => Refuse(reply, KvRefusal.KeptElsewhere);
 
     /// <inheritdoc/>
     public (ReadOnlyMemory<byte> Lower, ReadOnlyMemory<byte> Upper) ClusterRecords => ClusterBooks.Records;
 
     /// <inheritdoc/>
-    public MemberVerdict? JudgeMembers(
-        ReadOnlySpan<byte> command, ImmutableArray<MemberFact> members, NodeId fresh, IStoreReader store)
+    public MemberVerdict? ValidateMemberChange(
+        ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store)
     {
         ReadOnlySpan<byte> payload = KvCommand.Unwrap(command, out KvCaller caller);
         return KvCommand.TryDecode(payload.ToArray(), out KvCommand? decoded)
@@ -260,7 +260,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     }
 
     /// <inheritdoc/>
-    public void Finish(IStoreWriter store)
+    public void FlushBufferedWrites(IStoreWriter store)
     {
         if (_isMetaWritten) { return; }
         Meta.Write(store);
@@ -268,7 +268,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     }
 
     /// <inheritdoc/>
-    public void Rest() => _writer.Forget();
+    public void TrimMemory() => _writer.Forget();
 
     /// <inheritdoc/>
     public bool HasQuotaAlarm => true;
@@ -293,7 +293,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
 
     /// <inheritdoc/>
     /// <remarks>Each compacted revision leaves at least one change to be dropped.</remarks>
-    public long Forgotten => Math.Max(0, Meta.Compacted);
+    public long GarbageCount => Math.Max(0, Meta.Compacted);
 
     /// <inheritdoc/>
     public OperationCounts Operations => _writer.Operations;
@@ -312,7 +312,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     public IRestoreRules Restore => KvRestore.Rules;
 
     /// <inheritdoc/>
-    public IOldChecks OldChecks => _checks;
+    public ILegacyChecks LegacyChecks => _checks;
 
     // Commands about keys and leases are done with when they are applied; of others the books may keep parts.
     private ReadOnlyMemory<byte> Kept(ReadOnlySpan<byte> payload)
@@ -519,7 +519,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
         SetMeta(Meta with { Current = _writer.Revision });
         if (_writer.Revision == last + 1) { return; }
         RevisionGaps.Add(store, new(_writer.Epoch.Number, last, _writer.Revision));
-        Finish(store); // A gap counts only once the stored revision is beyond it.
+        FlushBufferedWrites(store); // A gap counts only once the stored revision is beyond it.
     }
 
     private void SetMeta(KvMeta meta)

@@ -164,7 +164,7 @@ public abstract partial record KvCommand
     /// <param name="Users">All users of those parts.</param>
     /// <param name="Roles">All roles of those parts.</param>
     public sealed record UsersCopy(
-        AccessMark Mark, UInt128 Previous, ulong Parts, ImmutableArray<CopiedUser> Users,
+        AccessVersion Mark, UInt128 Previous, ulong Parts, ImmutableArray<CopiedUser> Users,
         ImmutableArray<CopiedRole> Roles) : Auth
     {
         /// <summary>All access keys of those parts.</summary>
@@ -172,7 +172,7 @@ public abstract partial record KvCommand
 
         internal static UsersCopy Read(ref ByteReader reader)
         {
-            (AccessMark mark, UInt128 previous) = (AccessMark.Read(ref reader), new(reader.U64(), reader.U64()));
+            (AccessVersion mark, UInt128 previous) = (AccessVersion.Read(ref reader), new(reader.U64(), reader.U64()));
             ulong parts = reader.U64();
             (List<CopiedUser> users, List<CopiedRole> roles) = ([], []);
             for (int n = reader.Count(reader.Remaining / 4); n > 0; n--) { users.Add(CopiedUser.Read(ref reader)); }

@@ -265,8 +265,8 @@ public abstract partial record KvCommand
                 SiteCodec.WriteChange(writer, sites);
                 break;
             case KeyspaceCreate placed when placed.Copies > 0 || placed.Restore is not null || !placed.Erasure.IsNone
-                || !placed.Sites.IsEmpty || placed.Label.Length > 0 || placed.AutoSplit.IsOn:
-                if (placed.AutoSplit.IsOn)
+                || !placed.Sites.IsEmpty || placed.Label.Length > 0 || placed.AutoSplit.IsEnabled:
+                if (placed.AutoSplit.IsEnabled)
                 {
                     writer.U8((byte)Kind.KeyspaceCreateSplitting);
                     AutoSplitCodec.Write(writer, placed.AutoSplit);
@@ -511,7 +511,7 @@ public abstract partial record KvCommand
             Kind.KeyspaceRestoreBegin => RestoreCodec.ReadBegin(ReadPlacedCreation(ref reader), ref reader),
             _ => null,
         };
-        return inner is null || !policy.IsOn ? null : inner with { AutoSplit = policy };
+        return inner is null || !policy.IsEnabled ? null : inner with { AutoSplit = policy };
     }
 
     private static KeyspaceCreate? ReadTiedCreation(ref ByteReader reader)
@@ -536,7 +536,7 @@ public abstract partial record KvCommand
 
     private static KeyspaceCreate? ReadSitesCreation(ref ByteReader reader)
     {
-        (SiteQuorums quorums, ImmutableArray<SitePlace> sites) = SiteCodec.ReadCreation(ref reader);
+        (SiteQuorums quorums, ImmutableArray<SitePlacement> sites) = SiteCodec.ReadCreation(ref reader);
         return !sites.IsEmpty && ReadInnerCreation(ref reader) is { } inner
             ? inner with { Sites = sites, Quorums = quorums }
             : null;

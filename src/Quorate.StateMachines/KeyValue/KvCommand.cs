@@ -154,7 +154,7 @@ public abstract partial record KvCommand
         public ErasureScheme Erasure { get; init; }
 
         /// <summary>Its sites. With sites, it has one group and no number of copies. Default: none.</summary>
-        public ImmutableArray<SitePlace> Sites { get; init; } = [];
+        public ImmutableArray<SitePlacement> Sites { get; init; } = [];
 
         /// <summary>See <see cref="Keyspace.Quorums"/>.</summary>
         public SiteQuorums Quorums { get; init; }
@@ -203,7 +203,7 @@ public abstract partial record KvCommand
         public ShardId Removed { get; init; }
 
         /// <summary>The new site. Default: none.</summary>
-        public SitePlace? Added { get; init; }
+        public SitePlacement? Added { get; init; }
     }
 
     /// <summary>A group of a spread keyspace is to give the upper part of its slots to a new one.</summary>
@@ -211,7 +211,7 @@ public abstract partial record KvCommand
     /// <param name="Slot">The first slot of the new one; 0: the middle of those that the group has.</param>
     public sealed record ShardSplit(ulong Shard, int Slot) : KvCommand;
 
-    /// <summary>Sets <see cref="Keyspace.WantedShards"/>. An unsharded keyspace also gets automatic splits.</summary>
+    /// <summary>Sets <see cref="Keyspace.TargetShardCount"/>. An unsharded keyspace also gets automatic splits.</summary>
     /// <param name="Name">The keyspace.</param>
     /// <param name="Shards">The number of shards. The number that it has, or a lower one, stops its growth.</param>
     public sealed record KeyspaceGrow(string Name, int Shards) : KvCommand;
@@ -230,7 +230,7 @@ public abstract partial record KvCommand
         /// <summary>The policy after this change.</summary>
         public SplitPolicy AppliedTo(SplitPolicy policy)
         {
-            SplitPolicy before = policy.IsOn ? policy : SplitPolicy.Standard;
+            SplitPolicy before = policy.IsEnabled ? policy : SplitPolicy.Standard;
             return IsOn ? new(SizeBytes ?? before.Bytes, BytesPerSecond ?? before.BytesPerSecond) : default;
         }
     }

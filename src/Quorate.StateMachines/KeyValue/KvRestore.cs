@@ -84,7 +84,7 @@ internal sealed class KvRestore : IRestoreRules
 
     /// <inheritdoc/>
     /// <remarks>The leases begin last, so that they lose as little of their time as possible.</remarks>
-    public bool Derive(in RestorePoint point, long clock, IStoreWriter store)
+    public bool BuildDerivedState(in RestorePoint point, long clock, IStoreWriter store)
     {
         Progress progress = Progress.Read(store);
         byte[]? next = progress.Next[0] switch

@@ -11,7 +11,7 @@ public interface IPartReader
     /// <summary>Returns the runner of a new machine that has read no more state than one part needs.</summary>
     /// <param name="command">Has the time and the feature level.</param>
     /// <param name="store">A view of the shard, which refuses writes.</param>
-    /// <param name="slots">See <see cref="IStateMachine.Hold"/>.</param>
+    /// <param name="slots">See <see cref="IStateMachine.SetInitialSlots"/>.</param>
     /// <returns>Null if only the log can answer now.</returns>
     /// <remarks>
     /// Changes to the rows that this method reads are no conflicts. If they can change what a part finds, they must

@@ -24,11 +24,11 @@ internal sealed class OutcomeCleaner
     public void Open(IStoreReader store, Func<int, byte[]>? prefixOfSlot)
     {
         _prefixOfSlot = prefixOfSlot;
-        Cleanup.Open(prefixOfSlot is not null || HasRows(store, first: 0, end: FirstSlotArea) ? 0 : null);
+        Cleanup.Reset(prefixOfSlot is not null || HasRows(store, first: 0, end: FirstSlotArea) ? 0 : null);
     }
 
     /// <summary>Notes a row that was written at this time.</summary>
-    public void Note(long clock) => Cleanup.Expect(clock + TransactionLimits.ClientIdMilliseconds + 1);
+    public void Note(long clock) => Cleanup.RecordExpiry(clock + TransactionLimits.ClientIdMilliseconds + 1);
 
     private byte[] Step(ReadOnlySpan<byte> position, long clock, IStoreWriter store)
     {

@@ -100,7 +100,7 @@ public sealed record PartRead(ReadOnlyMemory<byte> Part, ShardMark? Since, int R
     /// <summary>Runs the part. The status is Wait if a prepared transaction will write one of its keys.</summary>
     /// <param name="reader">That of the shard's kind.</param>
     /// <param name="view">The shard.</param>
-    /// <param name="slots">See <see cref="IStateMachine.Hold"/>.</param>
+    /// <param name="slots">See <see cref="IStateMachine.SetInitialSlots"/>.</param>
     /// <param name="command">Has the time and the feature level that the next entry would have.</param>
     /// <param name="maxBytes">How much it may read.</param>
     public PartReading Run(

@@ -15,17 +15,18 @@ internal static class StepOrder
     private const byte Decided = 2;
     private const byte Settled = 3;
 
-    /// <inheritdoc cref="IShardTransactions.IsInTurn"/>
-    public static bool IsInTurn(TransactionCommand? command, IStoreReader store, IOtherShards others) => command switch
+    /// <inheritdoc cref="IShardTransactions.AreDependenciesMet"/>
+    public static bool IsInTurn(
+        TransactionCommand? command, IStoreReader store, IStandbyShards others) => command switch
     {
-        Decide decide => decide.Participants.All(one => others.Shows(one.Shard, new(one.PreparedIn))),
+        Decide decide => decide.Participants.All(one => others.IsSatisfied(one.Shard, new(one.PreparedIn))),
         Settle settle => settle.Attempts.All(one => IsDecided(one, store, others)),
         Forget forget => forget.Attempts.All(attempt => IsSettled(attempt, store, others)),
         _ => true,
     };
 
     /// <inheritdoc cref="IShardTransactions.HasStep"/>
-    public static bool HasStep(ShardFact fact, IReadView view)
+    public static bool HasStep(ShardDependency fact, IReadView view)
     {
         var attempt = new AttemptId(fact.Driver, fact.Sequence);
         return fact.Step switch
@@ -40,7 +41,7 @@ internal static class StepOrder
         };
     }
 
-    private static bool IsDecided(Settlement settlement, IStoreReader store, IOtherShards others)
+    private static bool IsDecided(Settlement settlement, IStoreReader store, IStandbyShards others)
     {
         AttemptId attempt = settlement.Attempt;
         if (StoredPart.Find(store, attempt)?.Header is not { } part) { return true; }
@@ -48,16 +49,16 @@ internal static class StepOrder
         // A driver on a standby member outlives a takeover. Without the fence, its Decide would then commit.
         if (settlement.PreparedIn == Settlement.Fenced)
         {
-            return others.Shows(part.Coordinator, new(LogIndex.Zero, Fenced, attempt.Driver, attempt.Sequence));
+            return others.IsSatisfied(part.Coordinator, new(LogIndex.Zero, Fenced, attempt.Driver, attempt.Sequence));
         }
 
         // No Decide follows any other abort.
         return part.PreparedIn != settlement.PreparedIn
-            || others.Shows(part.Coordinator, new(LogIndex.Zero, Decided, attempt.Driver, attempt.Sequence));
+            || others.IsSatisfied(part.Coordinator, new(LogIndex.Zero, Decided, attempt.Driver, attempt.Sequence));
     }
 
     // After a restart, the part is also absent until the participant has replayed its Prepare.
-    private static bool IsSettled(AttemptId attempt, IStoreReader store, IOtherShards others) =>
+    private static bool IsSettled(AttemptId attempt, IStoreReader store, IStandbyShards others) =>
         CommitRecord.Find(store, attempt) is not { } record || record.Reply.Participants.All(
-            one => others.Shows(one.Shard, new(one.PreparedIn, Settled, attempt.Driver, attempt.Sequence)));
+            one => others.IsSatisfied(one.Shard, new(one.PreparedIn, Settled, attempt.Driver, attempt.Sequence)));
 }

@@ -42,7 +42,7 @@ public sealed class TransactionBook : IShardTransactions
     /// <inheritdoc/>
     public TransactionCounts Counts => new(_preparedAt.Count, _locks, _head.Records)
     {
-        ReviewedAt = _head.ReviewedAt,
+        AgesCheckedAt = _head.ReviewedAt,
         Stale = CountOlder(_head.ReviewedAt - TransactionLimits.StaleMilliseconds),
         Overdue = CountOlder(_head.ReviewedAt - TransactionLimits.OverdueMilliseconds),
         ClosedGates = _head.Gates.Length,
@@ -140,14 +140,14 @@ public sealed class TransactionBook : IShardTransactions
     };
 
     /// <inheritdoc/>
-    public bool IsInTurn(ReadOnlySpan<byte> command, IStoreReader store, IOtherShards others) =>
+    public bool AreDependenciesMet(ReadOnlySpan<byte> command, IStoreReader store, IStandbyShards others) =>
         StepOrder.IsInTurn(Decode(command), store, others);
 
     /// <inheritdoc/>
-    public bool HasStep(ShardFact fact, IReadView view) => StepOrder.HasStep(fact, view);
+    public bool HasStep(ShardDependency fact, IReadView view) => StepOrder.HasStep(fact, view);
 
     /// <inheritdoc/>
-    public void NoteWrite(LogIndex entry, IStoreWriter store)
+    public void RecordWriteDuringPause(LogIndex entry, IStoreWriter store)
     {
         _head = _head with
         {
@@ -367,7 +367,8 @@ public sealed class TransactionBook : IShardTransactions
     }
 
     private void NoteConflict(byte[] name, bool isLocked, HybridTime now) => _contention =
-        (_contention ?? Contention.None).With(name, SipHash.Compute(name, key: 0), isLocked, now.UnixMilliseconds);
+        (_contention ?? Contention.None).WithConflict(
+            name, SipHash.Compute(name, key: 0), isLocked, now.UnixMilliseconds);
 
     private void Release(StoredPart part, IStoreWriter store)
     {

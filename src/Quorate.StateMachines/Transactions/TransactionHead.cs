@@ -38,7 +38,7 @@ public readonly record struct Gate(ulong Owner, GateLevel Level, ulong Age, long
 
 /// <summary>The row that summarizes a shard's transactions. A shard without any has no such row.</summary>
 /// <param name="Records">The number of commit records.</param>
-/// <param name="ReviewedAt">See <see cref="TransactionCounts.ReviewedAt"/>.</param>
+/// <param name="ReviewedAt">See <see cref="TransactionCounts.AgesCheckedAt"/>.</param>
 /// <param name="Gates">The closed gates.</param>
 public sealed record TransactionHead(long Records, long ReviewedAt, ImmutableArray<Gate> Gates)
 {

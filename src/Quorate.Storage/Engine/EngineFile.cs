@@ -5,12 +5,12 @@ namespace Quorate.Storage.Engine;
 /// <summary>
 /// An immutable, reference-counted file of an engine. It is a table or a value file. Once the current
 /// <see cref="TableSet"/> no longer uses it, it is obsolete, and the last release queues it for deletion. It stays open
-/// unless the engine is idle (<see cref="StorageEngine.Rest"/>), in which case the next reader reopens it.
+/// unless the engine is idle (<see cref="StorageEngine.ReleaseIdleResources"/>), in which case the next reader reopens it.
 /// </summary>
-internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
+internal abstract class EngineFile(IFileSystem files, IFile opened) : RefCounted
 {
     private IFile? _file = opened;
-    private Action<EngineFile>? _whenUnused;
+    private Action<EngineFile>? _onUnreferenced;
     private bool _isClosed;
 
     // Relative to the engine's directory.
@@ -19,28 +19,28 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
     public abstract long Length { get; }
 
     // A sort key that is unique among the engine's files, and grows with the file number.
-    public abstract ulong Order { get; }
+    public abstract ulong SortKey { get; }
 
     public string Path { get; } = opened.Path;
 
     protected IFile File => _file ?? Reopen();
 
     // Several readers may reopen the file at once.
-    protected object Gate { get; } = new();
+    protected object ReopenLock { get; } = new();
 
     // Verifies the file on disk, bypassing the cache. It starts at the opaque position `from` (empty for the
     // beginning), adds the verified size to `bytes`, and stops once that reaches `limit`. Returns the position at which
     // to continue, or null at the end.
-    public abstract byte[]? Check(byte[] from, long limit, ref long bytes);
+    public abstract byte[]? VerifyPart(byte[] from, long limit, ref long bytes);
 
     // Called for a deleted file, whose blocks would otherwise stay until the cache is full.
     public abstract void DropCachedBlocks();
 
     // The engine calls this when the file leaves the current set of tables.
-    public void MarkUnused(Action<EngineFile> whenUnused) => _whenUnused = whenUnused;
+    public void MarkObsolete(Action<EngineFile> onUnreferenced) => _onUnreferenced = onUnreferenced;
 
     // Closes the handle until the next read. No read may be in progress or able to begin. Returns true if it was open.
-    public virtual bool Rest()
+    public virtual bool CloseHandle()
     {
         if (_file is null) { return false; }
         _file.Dispose();
@@ -50,13 +50,13 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
 
     // A deleted file stays readable while it is open, but a restart would not find it. This method throws if the path
     // no longer exists.
-    public void CheckName()
+    public void ThrowIfMissing()
     {
         if (!files.Exists(Path)) { throw new CorruptFileException(Path, 0, "the file is missing"); }
     }
 
     // Reopens the file if CloseHandle has closed it.
-    public void Wake() => _ = File;
+    public void EnsureOpen() => _ = File;
 
     // Idempotent, because a failed CleanupJob is repeated.
     public void Close()
@@ -64,24 +64,24 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : Shared
         if (_isClosed) { return; }
         _isClosed = true;
         _file?.Dispose();
-        ReleaseHeld();
+        ReleaseResources();
     }
 
     // Releases what the object holds besides the file handle.
-    protected virtual void ReleaseHeld()
+    protected virtual void ReleaseResources()
     {
     }
 
     protected override void Free()
     {
-        if (_whenUnused is { } handOver) { handOver(this); }
+        if (_onUnreferenced is { } queueForDeletion) { queueForDeletion(this); }
         else { Close(); }
     }
 
-    protected bool IsLost(long offset, int bytes) => EngineFiles.IsLost(File, offset, bytes);
+    protected bool IsUnreadable(long offset, int bytes) => EngineFiles.IsUnreadable(File, offset, bytes);
 
     private IFile Reopen()
     {
-        using (Exclusive.Enter(Gate)) { return _file ??= EngineFiles.OpenExisting(files, Path, OpenMode.Read); }
+        using (LockScope.Enter(ReopenLock)) { return _file ??= EngineFiles.OpenExisting(files, Path, OpenMode.Read); }
     }
 }

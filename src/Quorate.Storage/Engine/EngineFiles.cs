@@ -9,7 +9,7 @@ internal static class EngineFiles
     public const string NewManifest = "MANIFEST.new";
 
     // True if the name is that of a table or a value file.
-    public static bool IsOurs(string name) => TableFormat.IsName(name) || ValueFormat.IsName(name);
+    public static bool IsDataFileName(string name) => TableFormat.IsTableFileName(name) || ValueFormat.IsName(name);
 
     public static string PathOf(string directory, string name) => directory.Length == 0 ? name : $"{directory}/{name}";
 
@@ -31,42 +31,42 @@ internal static class EngineFiles
         {
             return files.Open(path, mode);
         }
-        catch (DiskException refusal) when (refusal.Fault == DiskFault.NotFound)
+        catch (DiskException error) when (error.Fault == DiskFault.NotFound)
         {
             throw new CorruptFileException(path, 0, "the file is missing");
         }
     }
 
     // Reads a part of a file, and reports a bad sector as a CorruptFileException.
-    public static int Read(IFile file, long offset, Span<byte> bytes, string what)
+    public static int Read(IFile file, long offset, Span<byte> bytes, string description)
     {
         try
         {
             return file.Read(offset, bytes);
         }
-        catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(file, offset, bytes.Length))
+        catch (DiskException error) when (error.Fault == DiskFault.Failed && IsUnreadable(file, offset, bytes.Length))
         {
-            throw new CorruptFileException(file.Path, offset, $"{what} cannot be read ({refusal.Message})");
+            throw new CorruptFileException(file.Path, offset, $"{description} cannot be read ({error.Message})");
         }
     }
 
     // Retries a failed read, and returns true if it fails again. Callers treat that as corruption, which is repaired
     // from another replica. If the retry succeeds, they pass on the original I/O error, which stops the node.
-    public static bool IsLost(IFile file, long offset, int bytes)
+    public static bool IsUnreadable(IFile file, long offset, int bytes)
     {
         try
         {
             _ = file.Read(offset, new byte[bytes]);
             return false;
         }
-        catch (DiskException refusal)
+        catch (DiskException error)
         {
-            return refusal.Fault == DiskFault.Failed;
+            return error.Fault == DiskFault.Failed;
         }
     }
 
     // Returns the smallest key that is greater than all keys with the prefix, or an empty key if there is none.
-    public static byte[] EndOf(ReadOnlySpan<byte> prefix)
+    public static byte[] PrefixEnd(ReadOnlySpan<byte> prefix)
     {
         byte[] end = prefix.TrimEnd((byte)0xFF).ToArray();
         if (end.Length > 0) { end[^1]++; }

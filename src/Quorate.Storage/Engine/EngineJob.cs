@@ -15,7 +15,7 @@ public abstract class EngineJob
     /// True for a compaction, and for the garbage collection jobs that sample tables or rewrite a single table. The
     /// node may throttle or delay these jobs unless the engine falls behind.
     /// </summary>
-    public virtual bool IsMerge => false;
+    public virtual bool IsLowPriority => false;
 
     /// <summary>Does the work.</summary>
     /// <exception cref="DiskException">

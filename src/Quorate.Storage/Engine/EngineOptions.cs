@@ -47,7 +47,7 @@ public sealed record EngineOptions
 
     /// <summary>
     /// The minimum size at which a value is stored in a value file (a blob file) instead of a table, if
-    /// <see cref="IStateMachine.IsBulk"/> is true for its key. Default: 256, because a pointer saves little for smaller
+    /// <see cref="IStateMachine.UsesValueFile"/> is true for its key. Default: 256, because a pointer saves little for smaller
     /// values.
     /// </summary>
     public int BulkBytes { get; init; } = 256;
@@ -87,7 +87,7 @@ public sealed record EngineOptions
     /// at least this many records. Default: 16,384. A lower number rewrites less around the changed keys, but needs
     /// more files and fsyncs.
     /// </summary>
-    internal int SkipRecords { get; init; } = 16 * 1024;
+    internal int MinSkippableRecords { get; init; } = 16 * 1024;
 
     /// <summary>
     /// If a compaction's inputs point into more value files than this, it rewrites the values of the least used ones
@@ -95,8 +95,8 @@ public sealed record EngineOptions
     /// </summary>
     internal int MaxScatteredFiles { get; init; } = 1024;
 
-    /// <summary>True if the table has at least <see cref="SkipRecords"/> records.</summary>
-    internal bool IsSkippable(TableFile table) => table.Info.Records >= (ulong)SkipRecords;
+    /// <summary>True if the table has at least <see cref="MinSkippableRecords"/> records.</summary>
+    internal bool IsSkippable(TableFile table) => table.Info.Records >= (ulong)MinSkippableRecords;
 
     /// <summary>Returns a message for the operator about each invalid option.</summary>
     public IEnumerable<string> Problems()
@@ -128,15 +128,15 @@ public sealed record EngineOptions
 /// </param>
 /// <param name="SortsNewestFirst">See <see cref="IStateMachine.SortsNewestFirst"/>.</param>
 /// <param name="WrittenAt">
-/// See <see cref="IStateMachine.WrittenAt"/>; null if keys do not record when they were written. Any thread may call
+/// See <see cref="IStateMachine.WriteSequenceOf"/>; null if keys do not record when they were written. Any thread may call
 /// it.
 /// </param>
 /// <param name="IsBulk">
-/// See <see cref="IStateMachine.IsBulk"/>; null if it is false for all keys. Background jobs call it.
+/// See <see cref="IStateMachine.UsesValueFile"/>; null if it is false for all keys. Background jobs call it.
 /// </param>
 public sealed record EngineKeys(
     FilterPrefixLength FilterPrefixLength, Func<IStoreReader, ICompactionFilter?> CreateFilter, bool SortsNewestFirst = false, KeyTime? WrittenAt = null,
-    KeyTest? IsBulk = null)
+    KeyPredicate? IsBulk = null)
 {
     /// <summary>
     /// True if the <see cref="BlockCache"/> protects this engine's blocks from eviction, within an eighth of its size.
@@ -158,7 +158,7 @@ public delegate int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value
 public delegate int FilterPrefixLength(ReadOnlySpan<byte> key);
 
 /// <summary>A predicate on keys.</summary>
-public delegate bool KeyTest(ReadOnlySpan<byte> key);
+public delegate bool KeyPredicate(ReadOnlySpan<byte> key);
 
 /// <summary>Returns the logical time at which a key was written, or 0 if the key does not record it.</summary>
 public delegate ulong KeyTime(ReadOnlySpan<byte> key);

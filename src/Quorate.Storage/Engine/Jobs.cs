@@ -61,7 +61,7 @@ internal sealed class FlushJob : EngineJob
         _memTable = memTable;
         _notes = context.Notes;
         Position = position;
-        Outputs = new(context, level: 0, number, reserved: 1);
+        Outputs = new(context, level: 0, number, reservedNumbers: 1);
         memTable.Acquire();
     }
 
@@ -75,9 +75,9 @@ internal sealed class FlushJob : EngineJob
     {
         try
         {
-            Outputs.Ranges = _memTable.ReadRanges();
+            Outputs.RangeTombstones = _memTable.ReadRanges();
             var cursor = new MemTableCursor(_memTable, ulong.MaxValue);
-            LastWrites writes = _notes.BeginFlush();
+            RangeWriteTracker writes = _notes.BeginFlush();
             for (cursor.SeekFirst(); cursor.IsValid; cursor.Next())
             {
                 Outputs.Add(cursor, isDeleted: false);
@@ -102,33 +102,33 @@ internal sealed class FlushJob : EngineJob
 internal sealed class CompactJob : EngineJob
 {
     private const int MinSizeDivisor = 16; // An output ends at a gap (see IsAfterGap) once it has 1/16 of FileBytes.
-    private const int MaxSpanned = 4; // A gap spans more than this many files of the level below.
+    private const int MaxSpannedFiles = 4; // A gap spans more than this many files of the level below.
 
     private readonly EngineContext _context;
     private readonly TableSet _tables;
     private readonly ICompactionFilter? _filter;
     private readonly ByteWriter _prefix = new(); // The previous key's filter prefix.
     private bool _hasPrefix;
-    private bool _holdsAllOfPrefix;
-    private int _below; // The first file of the level below that ends after the previous key.
+    private bool _inputsCoverPrefix;
+    private int _grandparentIndex; // The first file of the level below that ends after the previous key.
 
-    public CompactJob(EngineContext context, TableSet tables, Compaction compaction, ICompactionFilter? filter, ulong firstNumber, int reserved)
+    public CompactJob(EngineContext context, TableSet tables, Compaction compaction, ICompactionFilter? filter, ulong firstNumber, int reservedNumbers)
     {
         _context = context;
         _tables = tables;
         _filter = filter;
         Compaction = compaction;
-        Outputs = new(context, compaction.ToLevel, firstNumber, reserved)
+        Outputs = new(context, compaction.ToLevel, firstNumber, reservedNumbers)
         {
-            Skipped = compaction.Skipped,
-            MaxStreak = compaction.SplitsAtStreaks ? context.Options.SkipRecords : long.MaxValue,
+            SkippedTables = compaction.Skipped,
+            MaxStreak = compaction.SplitsAtStreaks ? context.Options.MinSkippableRecords : long.MaxValue,
         };
         tables.Acquire();
     }
 
     public override string Name => $"compact {Compaction.FromLevel} -> {Compaction.ToLevel}";
 
-    public override bool IsMerge => true;
+    public override bool IsLowPriority => true;
 
     public Compaction Compaction { get; }
 
@@ -139,20 +139,20 @@ internal sealed class CompactJob : EngineJob
     public override void Run()
     {
         MergingCursor cursor = Compaction.OpenCursor(out KeyRanges ranges);
-        Outputs.Ranges = ranges;
-        Outputs.Evacuated = ValueCollector.FilesToCopy(Compaction, _context.Options, DamagedValueFiles);
-        ImmutableArray<TableFile> below = Compaction.Below;
+        Outputs.RangeTombstones = ranges;
+        Outputs.ValueFilesToRewrite = ValueCollector.FilesToCopy(Compaction, _context.Options, DamagedValueFiles);
+        ImmutableArray<TableFile> grandparents = Compaction.Grandparents;
         try
         {
-            foreach (ValueFile file in Compaction.Inputs.SelectMany(static table => table.Values)) { Outputs.AddSource(file); }
+            foreach (ValueFile file in Compaction.Inputs.SelectMany(static table => table.ReferencedValueFiles)) { Outputs.AddValueFile(file); }
             for (cursor.SeekFirst(); cursor.IsValid; cursor.Next())
             {
-                Outputs.NoteSource(isLower: cursor.IsInOldest);
-                bool drop = cursor.IsTombstone || !IsKept(cursor);
+                Outputs.TrackInputLevel(isFromLowerLevel: cursor.IsFromOldestSource);
+                bool drop = cursor.IsTombstone || !PassesFilter(cursor);
                 if (drop && Compaction.IsBottommost) { continue; }
 
                 // A filtered record becomes a tombstone, because omitting it could expose an older version.
-                long endAtBytes = IsAfterGap(cursor.Key, below) ? _context.Options.FileBytes / MinSizeDivisor : _context.Options.FileBytes;
+                long endAtBytes = IsAfterGap(cursor.Key, grandparents) ? _context.Options.FileBytes / MinSizeDivisor : _context.Options.FileBytes;
                 Outputs.Add(cursor, drop, endAtBytes);
             }
 
@@ -174,15 +174,19 @@ internal sealed class CompactJob : EngineJob
     // True if many grandparents (files of the level below the target) lie between the previous key and this one, as
     // between the two ends of a queue. An output with both keys would later have to be compacted with all of those
     // files.
-    private bool IsAfterGap(ReadOnlySpan<byte> key, ImmutableArray<TableFile> below)
+    private bool IsAfterGap(ReadOnlySpan<byte> key, ImmutableArray<TableFile> grandparents)
     {
-        if (_below == below.Length || key.SequenceCompareTo(below[_below].Info.End) < 0) { return false; }
-        int before = _below;
-        _below = TableSet.FirstNotBefore(below, key);
-        return _below - before > MaxSpanned;
+        if (_grandparentIndex == grandparents.Length || key.SequenceCompareTo(grandparents[_grandparentIndex].Info.End) < 0)
+        {
+            return false;
+        }
+
+        int previous = _grandparentIndex;
+        _grandparentIndex = TableSet.FindFile(grandparents, key);
+        return _grandparentIndex - previous > MaxSpannedFiles;
     }
 
-    private bool IsKept(MergingCursor record)
+    private bool PassesFilter(MergingCursor record)
     {
         if (_filter is null) { return true; }
         ReadOnlySpan<byte> key = record.Key;
@@ -192,10 +196,10 @@ internal sealed class CompactJob : EngineJob
             _hasPrefix = true;
             _prefix.Clear();
             _prefix.Raw(prefix);
-            _holdsAllOfPrefix = Compaction.HoldsAllOf(prefix);
+            _inputsCoverPrefix = Compaction.InputsCoverPrefix(prefix);
         }
 
-        return _filter.Keep(key, record.Head.Bytes, _holdsAllOfPrefix);
+        return _filter.Keep(key, record.Head.Bytes, _inputsCoverPrefix);
     }
 }
 
@@ -207,16 +211,16 @@ internal sealed class ManifestJob : EngineJob
 {
     private readonly EngineOptions _options;
     private readonly ManifestWriter _writer;
-    private readonly TableSet _before;
+    private readonly TableSet _baseTables;
     private readonly ulong _nextFile;
     private readonly LogPosition _position;
-    private TableSet? _next;
+    private TableSet? _newTables;
 
     public ManifestJob(EngineOptions options, ManifestWriter writer, TableChange change, TableSet before, ulong nextFile, LogPosition position)
     {
         _options = options;
         _writer = writer;
-        _before = before;
+        _baseTables = before;
         _nextFile = nextFile;
         _position = position;
         Change = change;
@@ -227,21 +231,21 @@ internal sealed class ManifestJob : EngineJob
 
     public TableChange Change { get; }
 
-    public TableSet Before => _before;
+    public TableSet BaseTables => _baseTables;
 
     // False if the tables contain only a part of a command's writes (see StorageEngine.Suspend), which recovery must
     // not see. The change is then made in memory only.
     public bool IsDurable { get; init; } = true;
 
     // Valid after Run.
-    public TableSet Next => _next!;
+    public TableSet NewTables => _newTables!;
 
     public override void Run()
     {
-        TableSet next = _next = _before.With(Change.Removed, Change.Added);
+        TableSet next = _newTables = _baseTables.With(Change.Removed, Change.Added);
         next.CheckInvariants(_nextFile);
         if (IsDurable) { Write(next); }
-        else { _writer.Skip(); }
+        else { _writer.RequireRewrite(); }
         next.AnalyzeForCompaction(_options);
     }
 
@@ -249,29 +253,29 @@ internal sealed class ManifestJob : EngineJob
         new ManifestEdit(
             _nextFile, Change.Position, [.. Change.Removed.Select(table => table.Info.Number)],
             [.. Change.Added.Select(added => (added.Level, added.Table.Info))]),
-        () => WholeEdit(next, _nextFile, _position));
+        () => SnapshotEdit(next, _nextFile, _position));
 
     // Returns a single edit that describes the whole state.
-    public static ManifestEdit WholeEdit(TableSet tables, ulong nextFile, LogPosition position) => new(
+    public static ManifestEdit SnapshotEdit(TableSet tables, ulong nextFile, LogPosition position) => new(
         nextFile, position, [],
         [.. tables.Levels.SelectMany((level, number) => level.Select(table => (number, table.Info)))]);
 
     internal override void ReleaseInputs()
     {
-        _before.Release();
-        _next?.Release();
+        _baseTables.Release();
+        _newTables?.Release();
     }
 }
 
 /// <summary>Deletes obsolete files and the partial outputs of failed jobs.</summary>
-internal sealed class CleanJob(EngineContext context, IReadOnlyList<EngineFile> files, IReadOnlyList<ulong> numbers) : EngineJob
+internal sealed class CleanupJob(EngineContext context, IReadOnlyList<EngineFile> files, IReadOnlyList<ulong> orphanNumbers) : EngineJob
 {
     public override string Name => "clean";
 
     public IReadOnlyList<EngineFile> Files => files;
 
     // The numbers of the files that failed jobs may have created.
-    public IReadOnlyList<ulong> Numbers => numbers;
+    public IReadOnlyList<ulong> OrphanNumbers => orphanNumbers;
 
     public override void Run()
     {
@@ -282,7 +286,7 @@ internal sealed class CleanJob(EngineContext context, IReadOnlyList<EngineFile> 
             Delete(file.Name);
         }
 
-        foreach (ulong number in numbers)
+        foreach (ulong number in orphanNumbers)
         {
             Delete(TableFormat.NameOf(number));
             Delete(ValueFormat.NameOf(number));

@@ -18,74 +18,74 @@ internal sealed class KeyRanges
 
     public int Count => _ranges.Length;
 
-    public KeyRange this[int at] => _ranges[at];
+    public KeyRange this[int index] => _ranges[index];
 
     // The input is sorted by lower bound. Ranges that overlap or touch are merged.
-    public static KeyRanges Join(IEnumerable<KeyRange> sorted) => JoinIn([.. sorted]);
+    public static KeyRanges Join(IEnumerable<KeyRange> sorted) => MergeInPlace([.. sorted]);
 
     // Concatenates lists that are in key order, and merges the ranges that overlap or touch.
-    public static KeyRanges Join(IEnumerable<KeyRanges> parts) => JoinIn([.. parts.SelectMany(static part => part._ranges)]);
+    public static KeyRanges Join(IEnumerable<KeyRanges> parts) => MergeInPlace([.. parts.SelectMany(static part => part._ranges)]);
 
     public KeyRanges Union(KeyRanges others)
     {
         if (IsEmpty || others.IsEmpty) { return IsEmpty ? others : this; }
         var sorted = new KeyRange[_ranges.Length + others._ranges.Length];
-        for (int own = 0, other = 0; own + other < sorted.Length;)
+        for (int left = 0, right = 0; left + right < sorted.Length;)
         {
-            bool isOwn = other == others._ranges.Length
-                || (own < _ranges.Length && _ranges[own].Lower.AsSpan().SequenceCompareTo(others._ranges[other].Lower) <= 0);
-            sorted[own + other] = isOwn ? _ranges[own] : others._ranges[other];
-            if (isOwn) { own++; }
-            else { other++; }
+            bool takeLeft = right == others._ranges.Length
+                || (left < _ranges.Length && _ranges[left].Lower.AsSpan().SequenceCompareTo(others._ranges[right].Lower) <= 0);
+            sorted[left + right] = takeLeft ? _ranges[left] : others._ranges[right];
+            if (takeLeft) { left++; }
+            else { right++; }
         }
 
-        return JoinIn(sorted);
+        return MergeInPlace(sorted);
     }
 
     // Returns the smallest single range that covers these ranges and the given one.
-    public KeyRanges HullWith(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
+    public KeyRanges BoundingRangeWith(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
-        bool isLower = IsEmpty || lower.SequenceCompareTo(_ranges[0].Lower) < 0;
-        bool isUpper = IsEmpty || upper.SequenceCompareTo(_ranges[^1].Upper) > 0;
-        return isLower || isUpper ? new([new(isLower ? lower.ToArray() : _ranges[0].Lower, isUpper ? upper.ToArray() : _ranges[^1].Upper)]) : this;
+        bool extendsLower = IsEmpty || lower.SequenceCompareTo(_ranges[0].Lower) < 0;
+        bool extendsUpper = IsEmpty || upper.SequenceCompareTo(_ranges[^1].Upper) > 0;
+        return extendsLower || extendsUpper ? new([new(extendsLower ? lower.ToArray() : _ranges[0].Lower, extendsUpper ? upper.ToArray() : _ranges[^1].Upper)]) : this;
     }
 
     // Returns the index of the range that contains the key, or -1.
     public int Find(ReadOnlySpan<byte> key)
     {
-        int at = FirstEndingAfter(key);
-        return at < _ranges.Length && _ranges[at].Lower.AsSpan().SequenceCompareTo(key) <= 0 ? at : -1;
+        int index = FirstEndingAfter(key);
+        return index < _ranges.Length && _ranges[index].Lower.AsSpan().SequenceCompareTo(key) <= 0 ? index : -1;
     }
 
     // The same, but faster for keys in order, because the caller keeps a hint between calls.
-    public int Find(ReadOnlySpan<byte> key, ref int near)
+    public int Find(ReadOnlySpan<byte> key, ref int hint)
     {
-        bool isNear = (near == 0 || _ranges[near - 1].Upper.AsSpan().SequenceCompareTo(key) <= 0) && (near == _ranges.Length || key.SequenceCompareTo(_ranges[near].Upper) < 0);
-        if (!isNear) { near = FirstEndingAfter(key); }
-        return near < _ranges.Length && _ranges[near].Lower.AsSpan().SequenceCompareTo(key) <= 0 ? near : -1;
+        bool isHintValid = (hint == 0 || _ranges[hint - 1].Upper.AsSpan().SequenceCompareTo(key) <= 0) && (hint == _ranges.Length || key.SequenceCompareTo(_ranges[hint].Upper) < 0);
+        if (!isHintValid) { hint = FirstEndingAfter(key); }
+        return hint < _ranges.Length && _ranges[hint].Lower.AsSpan().SequenceCompareTo(key) <= 0 ? hint : -1;
     }
 
     public bool Contains(ReadOnlySpan<byte> key) => _ranges.Length > 0 && Find(key) >= 0;
 
     // True if these ranges cover the given range entirely.
-    public bool Cover(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
+    public bool Covers(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
-        int at = Find(lower);
-        return at >= 0 && _ranges[at].Upper.AsSpan().SequenceCompareTo(upper) >= 0;
+        int index = Find(lower);
+        return index >= 0 && _ranges[index].Upper.AsSpan().SequenceCompareTo(upper) >= 0;
     }
 
     // True if a range contains a key with the prefix.
     public bool OverlapsPrefix(ReadOnlySpan<byte> prefix)
     {
-        int at = IsEmpty ? 0 : FirstEndingAfter(prefix);
-        return at < _ranges.Length && Compaction.StartsAtOrBefore(_ranges[at].Lower, prefix);
+        int index = IsEmpty ? 0 : FirstEndingAfter(prefix);
+        return index < _ranges.Length && Compaction.StartsAtOrBefore(_ranges[index].Lower, prefix);
     }
 
     // True if a range overlaps the given one. An empty upper bound means no bound.
     public bool Overlaps(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
-        int at = IsEmpty ? 0 : FirstEndingAfter(lower);
-        return at < _ranges.Length && (upper.IsEmpty || _ranges[at].Lower.AsSpan().SequenceCompareTo(upper) < 0);
+        int index = IsEmpty ? 0 : FirstEndingAfter(lower);
+        return index < _ranges.Length && (upper.IsEmpty || _ranges[index].Lower.AsSpan().SequenceCompareTo(upper) < 0);
     }
 
     // Returns the intersection with the given range. An empty upper bound means no bound.
@@ -103,7 +103,7 @@ internal sealed class KeyRanges
     }
 
     // Returns the ranges that satisfy the predicate.
-    public KeyRanges Where(Func<KeyRange, bool> isKept) => IsEmpty ? this : Join(_ranges.Where(isKept));
+    public KeyRanges Where(Func<KeyRange, bool> predicate) => IsEmpty ? this : Join(_ranges.Where(predicate));
 
     public void Write(ByteWriter writer)
     {
@@ -131,7 +131,7 @@ internal sealed class KeyRanges
     }
 
     // Takes ownership of the array, and merges in place.
-    private static KeyRanges JoinIn(KeyRange[] sorted)
+    private static KeyRanges MergeInPlace(KeyRange[] sorted)
     {
         if (sorted.Length == 0) { return None; }
         int last = 0;

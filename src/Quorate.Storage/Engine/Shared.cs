@@ -4,31 +4,31 @@
 namespace Quorate.Storage.Engine;
 
 /// <summary>A thread-safe reference count that starts at one. The last release frees the object.</summary>
-internal abstract class Shared
+internal abstract class RefCounted
 {
     private int _references = 1;
 
     public void Acquire()
     {
-        int now = Interlocked.Increment(ref _references);
-        Core.Invariant.Holds(now > 1, $"{GetType().Name} is used after it was freed");
+        int count = Interlocked.Increment(ref _references);
+        Core.Invariant.Holds(count > 1, $"{GetType().Name} is used after it was freed");
     }
 
     public void Release()
     {
-        int now = Interlocked.Decrement(ref _references);
-        Core.Invariant.Holds(now >= 0, $"{GetType().Name} is released more often than acquired");
-        if (now == 0) { Free(); }
+        int count = Interlocked.Decrement(ref _references);
+        Core.Invariant.Holds(count >= 0, $"{GetType().Name} is released more often than acquired");
+        if (count == 0) { Free(); }
     }
 
     // The caller must ensure that no other thread can acquire a reference meanwhile.
-    public bool IsHeldBy(int holders) => Volatile.Read(ref _references) == holders;
+    public bool HasRefCount(int expected) => Volatile.Read(ref _references) == expected;
 
     // Runs on the thread that released the last reference.
     protected abstract void Free();
 
     // Resets the count of a pooled object to one. No other thread may be able to reach the object.
-    protected void Renew()
+    protected void ResetRefCount()
     {
         Core.Invariant.Holds(_references == 0, $"{GetType().Name} is renewed while it has {_references} references");
         _references = 1;
@@ -36,23 +36,23 @@ internal abstract class Shared
 }
 
 /// <summary>A lock held for the length of a using block.</summary>
-internal readonly ref struct Exclusive : IDisposable
+internal readonly ref struct LockScope : IDisposable
 {
     private readonly object _gate;
 
-    private Exclusive(object gate) => _gate = gate;
+    private LockScope(object gate) => _gate = gate;
 
-    public static Exclusive Enter(object gate)
+    public static LockScope Enter(object gate)
     {
         Monitor.Enter(gate);
-        return new Exclusive(gate);
+        return new LockScope(gate);
     }
 
     public void Dispose() => Monitor.Exit(_gate);
 }
 
 /// <summary>Volatile accesses. A thread that reads a published value also sees everything written before it.</summary>
-internal static unsafe class Published
+internal static unsafe class VolatileAccess
 {
     public static byte* Read(nint* slot) => (byte*)Volatile.Read(ref *slot);
 

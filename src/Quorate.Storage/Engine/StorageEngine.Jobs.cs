@@ -13,17 +13,17 @@ public sealed partial class StorageEngine
     private readonly ManifestWriter _manifest;
 
     // Immutable memtables awaiting a flush, oldest first.
-    private readonly List<(MemTable Table, LogPosition Position)> _waiting = [];
-    private readonly List<TableChange> _pending = [];  // Finished changes that await a manifest edit.
-    private readonly List<EngineFile> _unused = [];    // Obsolete files without references. Guarded by _gate.
-    private readonly List<ulong> _leftOver = [];       // The numbers of files that failed jobs may have created.
-    private readonly Reclaimer _reclaimer;
+    private readonly List<(MemTable Table, LogPosition Position)> _immutables = [];
+    private readonly List<TableChange> _pendingChanges = [];  // Finished changes that await a manifest edit.
+    private readonly List<EngineFile> _obsoleteFiles = [];    // Obsolete files without references. Guarded by _gate.
+    private readonly List<ulong> _orphanNumbers = [];       // The numbers of files that failed jobs may have created.
+    private readonly GarbageScheduler _reclaimer;
 
     // Waiting memtables that were sealed in the middle of a command, with unpublished writes.
     private readonly List<MemTable> _spilled = [];
     private TableSet _tables;
-    private TableSet? _durable; // The tables that the manifest lists, while a spill keeps it from being updated.
-    private TableSet? _withoutWork; // The last set of tables that needed no size-triggered compaction.
+    private TableSet? _manifestTables; // The tables that the manifest lists, while a spill keeps it from being updated.
+    private TableSet? _tablesWithoutWork; // The last set of tables that needed no size-triggered compaction.
     private ulong _nextFile;    // Exceeds the number of every file and reservation. It never decreases.
 
     // The file numbers from _level0Next up to _level0End are reserved just below that of the running flush. Outputs in
@@ -32,16 +32,17 @@ public sealed partial class StorageEngine
     private ulong _level0End;
     private bool _flushRequested; // The next publish starts a flush.
     private bool _compactAllRequested;
-    private LogIndex? _reclaimAfter; // A requested full compaction starts once Flushed reaches this index.
-    private int _reclaimLevel = TableSet.LevelCount; // The level that it is compacting; LevelCount if none is running.
-    private ulong _reclaimBefore; // That level's files with lower numbers remain to be compacted.
-    private ulong _reclaimStart;  // The same limit for the lowest level in use: _nextFile when it started.
-    private long _heldBytes; // The size of the retired files that are not deleted yet. Never negative.
+    private LogIndex? _fullCompactAfter; // A requested full compaction starts once Flushed reaches this index.
+    // The level that it is compacting; LevelCount if none is running.
+    private int _fullCompactLevel = TableSet.LevelCount;
+    private ulong _fullCompactLimit; // That level's files with lower numbers remain to be compacted.
+    private ulong _fullCompactStart;  // The same limit for the lowest level in use: _nextFile when it started.
+    private long _obsoleteBytes; // The size of the retired files that are not deleted yet. Never negative.
     private long _writtenBytes; // This plus ActiveBytes is the amount written since the last CheckForGarbage.
     private bool _isFlushing;    // Set from the start of the job until its edit is installed, like _isCompacting.
     private bool _isCompacting;  // At most one change that removes tables is in progress.
     private bool _wasPurgeLast; // The last rewrite that was started was a purge, not a compaction.
-    private bool _isEditing;     // A ManifestJob is running. Only its completion changes _tables.
+    private bool _isWritingManifest;     // A ManifestJob is running. Only its completion changes _tables.
     private bool _hasEditFailed;
     private bool _isCleaning;
 
@@ -51,16 +52,16 @@ public sealed partial class StorageEngine
     /// </summary>
     public void RequestFlush()
     {
-        LogPosition last = _waiting.Count > 0 ? _waiting[^1].Position : Flushed;
+        LogPosition last = _immutables.Count > 0 ? _immutables[^1].Position : Flushed;
         if (_sequence != _publishedSequence) { _flushRequested = true; }
-        else if (_active.Count > 0 || Applied != last) { Rotate(); }
+        else if (_active.Count > 0 || Applied != last) { RotateMemTable(); }
     }
 
     /// <summary>
     /// Requests one compaction of all files into the lowest level, which drops all garbage. It needs as much free space
     /// as the files take.
     /// </summary>
-    public void RequestCompaction() => _compactAllRequested = true;
+    public void RequestCompactAll() => _compactAllRequested = true;
 
     /// <summary>
     /// Requests a flush of everything published, followed by an incremental full compaction that drops all garbage.
@@ -68,35 +69,35 @@ public sealed partial class StorageEngine
     /// restarts it.
     /// </summary>
     /// <param name="erasure">Which unreferenced values must also be erased from the value files.</param>
-    public void RequestReclaim(ValueErasure erasure = ValueErasure.None)
+    public void RequestFullCompaction(ValueErasure erasure = ValueErasure.None)
     {
         if (erasure != ValueErasure.None) { _reclaimer.RequestErasure(erasure); }
         RequestFlush();
-        _reclaimAfter = Applied.Index;
+        _fullCompactAfter = Applied.Index;
     }
 
     /// <summary>
     /// Starts to reclaim the space of deleted and overwritten rows, if there may be enough. The owner calls it every
     /// few seconds and then asks for jobs.
     /// </summary>
-    /// <param name="hasForgotten">True if the compaction filter drops more than it did at the last call.</param>
+    /// <param name="filterDropsMore">True if the compaction filter drops more than it did at the last call.</param>
     /// <param name="isShortOfSpace">True if the disk is nearly full: less garbage is worth a rewrite then.</param>
-    public void LookForGarbage(bool hasForgotten, bool isShortOfSpace)
+    public void CheckForGarbage(bool filterDropsMore, bool isShortOfSpace)
     {
         if (_isDisposed) { return; }
-        if (hasForgotten) { _reclaimer.NoteGarbage(); }
-        _reclaimer.Begin(_writtenBytes + ActiveBytes, DiskBytes + UnflushedBytes, Records, isShortOfSpace);
+        if (filterDropsMore) { _reclaimer.OnDeletion(); }
+        _reclaimer.StartPassIfDue(_writtenBytes + ActiveBytes, DiskBytes + UnflushedBytes, Records, isShortOfSpace);
         _writtenBytes = -ActiveBytes;
-        _dead.Age();
+        _deadRuns.DropIfUnused();
     }
 
-    /// <summary>True from <see cref="RequestReclaim"/> until its last compaction has ended.</summary>
-    public bool IsReclaiming => _reclaimAfter is not null || _reclaimLevel < TableSet.LevelCount;
+    /// <summary>True from <see cref="RequestFullCompaction"/> until its last compaction has ended.</summary>
+    public bool IsFullCompactionActive => _fullCompactAfter is not null || _fullCompactLevel < TableSet.LevelCount;
 
     /// <summary>
     /// The size of the obsolete files that are not deleted yet, mostly because views or checkpoints hold them.
     /// </summary>
-    public long HeldBytes => _heldBytes;
+    public long ObsoleteBytes => _obsoleteBytes;
 
     /// <summary>Bytes that flushes have written to files since the engine was opened.</summary>
     public long FlushedBytes { get; private set; }
@@ -105,18 +106,18 @@ public sealed partial class StorageEngine
     /// Bytes that compactions and purges have written since the engine was opened. Divided by
     /// <see cref="FlushedBytes"/>, it is the write amplification minus one.
     /// </summary>
-    public long MergedBytes { get; private set; }
+    public long CompactedBytes { get; private set; }
 
     /// <summary>Records in files and in memory, deletions included.</summary>
-    public long Records => _tables.Records + _active.Count + _waiting.Sum(static entry => (long)entry.Table.Count);
+    public long Records => _tables.Records + _active.Count + _immutables.Sum(static entry => (long)entry.Table.Count);
 
     // True if GC has priority over compactions. It has none during a spill: GC pauses while unpublished writes are
     // flushed, and the command may be waiting for a compaction.
-    private bool PurgesGoFirst => !IsSpilling && _reclaimer.IsUnderWay && _reclaimer.GoesFirst(Pressure);
+    private bool GcHasPriority => !IsSpilling && _reclaimer.IsPassActive && _reclaimer.HasPriority(Pressure);
 
     // True if value-file GC runs before the next compaction. Under a load that always has a compaction due, the two
     // alternate, so that the garbage stays bounded.
-    private bool CollectionGoesFirst =>
+    private bool ValueGcHasPriority =>
         !IsSpilling && (!_wasPurgeLast || _tables.Level0Runs < _context.Options.Level0Files);
 
     // A job keeps the cluster's feature level, and thus the file formats, with which it started.
@@ -130,19 +131,19 @@ public sealed partial class StorageEngine
     {
         if (_isDisposed) { return null; }
         EngineJob? job = NextFlush();
-        job ??= PurgesGoFirst ? NextPurge() : CollectionGoesFirst ? NextPurge(onlyValues: true) : null;
+        job ??= GcHasPriority ? NextPurge() : ValueGcHasPriority ? NextPurge(onlyValues: true) : null;
         job ??= NextCompaction();
         job ??= NextPurge();
-        job ??= NextSurvey();
+        job ??= NextSampleJob();
         job ??= NextManifest();
-        return job ?? NextClean();
+        return job ?? NextCleanup();
     }
 
     /// <summary>As <see cref="NextJob"/>, but it returns only flushes and manifest edits.</summary>
     public EngineJob? NextFlushJob() => _isDisposed ? null : NextFlush() ?? (EngineJob?)NextManifest();
 
     /// <summary>As <see cref="NextFlushJob"/>, but it also deletes unused files.</summary>
-    public EngineJob? NextJobWithoutMerges() => _isDisposed ? null : NextFlushJob() ?? NextClean();
+    public EngineJob? NextFlushOrCleanupJob() => _isDisposed ? null : NextFlushJob() ?? NextCleanup();
 
     /// <summary>Installs the result of a finished job. Call <see cref="NextJob"/> afterwards.</summary>
     /// <param name="job">The job.</param>
@@ -151,16 +152,16 @@ public sealed partial class StorageEngine
     /// </param>
     public void Complete(EngineJob job, bool failed)
     {
-        IsResting = false;
+        IsIdle = false;
         switch (job)
         {
             case FlushJob flush: CompleteFlush(flush, failed); break;
             case CompactJob compact: CompleteCompaction(compact, failed); break;
-            case SurveyJob survey: CompleteSurvey(survey, failed); break;
+            case SampleJob sample: CompleteSampleJob(sample, failed); break;
             case PurgeJob purge: CompletePurge(purge, failed); break;
             case ManifestJob manifest: CompleteManifest(manifest, failed); break;
             case ScrubJob scrub: CompleteScrub(scrub, failed); break;
-            case CleanJob clean: CompleteClean(clean, failed); break;
+            case CleanupJob clean: CompleteCleanup(clean, failed); break;
             default: throw Invariant.Unreachable(job);
         }
 
@@ -171,46 +172,47 @@ public sealed partial class StorageEngine
     /// Excludes a corrupt value file from garbage collection, so that later jobs do not fail on it again.
     /// </summary>
     /// <returns>False if that does not help, because the file is a table or was already excluded.</returns>
-    public bool TryAvoid(CorruptFileException damage) =>
+    public bool TryExcludeCorruptFile(CorruptFileException damage) =>
         _tables.Values.Files.FirstOrDefault(file => file.Path == damage.FilePath) is { } damaged
-        && _reclaimer.Avoid(damaged.Number);
+        && _reclaimer.ExcludeCorruptFile(damaged.Number);
 
     /// <summary>Pins the files of the flushed state. The log still has the entries after its position.</summary>
-    public EngineCheckpoint OpenCheckpoint() => new Checkpoint(_context, _durable ?? _tables, _nextFile, Flushed);
+    public EngineCheckpoint OpenCheckpoint() =>
+        new Checkpoint(_context, _manifestTables ?? _tables, _nextFile, Flushed);
 
     // Queues the active memtable for a flush, and starts a new one.
-    private void Rotate()
+    private void RotateMemTable()
     {
         Invariant.Holds(
             _sequence == _publishedSequence || IsSpilling,
             $"a memtable ends at write {_sequence}, but the last publish at {_publishedSequence}");
         _flushRequested = false;
         _writtenBytes += ActiveBytes;
-        _waiting.Add((_active, Applied));
-        _active = new(_context.Keys.FilterPrefixLength, expected: _active.Count) { After = _sequence };
-        SwitchState();
+        _immutables.Add((_active, Applied));
+        _active = new(_context.Keys.FilterPrefixLength, expectedRecords: _active.Count) { BaseSequence = _sequence };
+        InstallReadState();
     }
 
-    private void SwitchState()
+    private void InstallReadState()
     {
-        ImmutableArray<MemTable> waiting = [.. _waiting.Select(entry => entry.Table).Reverse()];
+        ImmutableArray<MemTable> waiting = [.. _immutables.Select(entry => entry.Table).Reverse()];
         var next = new ReadState(_active, waiting, _tables);
         ReadState before = _state;
-        using (Exclusive.Enter(_gate)) { _state = next; }
+        using (LockScope.Enter(_gate)) { _state = next; }
         before.Release();
     }
 
     private FlushJob? NextFlush()
     {
-        if (_isFlushing || _waiting.Count == 0) { return null; }
+        if (_isFlushing || _immutables.Count == 0) { return null; }
         _isFlushing = true;
         _level0Next = _level0End = _nextFile;
-        (MemTable table, LogPosition position) = _waiting[0];
+        (MemTable table, LogPosition position) = _immutables[0];
         if (table.Count > 0)
         {
-            if (_tables.Level0Runs > 1 || _reclaimer.IsUnderWay)
+            if (_tables.Level0Runs > 1 || _reclaimer.IsPassActive)
             {
-                _level0End = _nextFile += (ulong)Compaction.ReservedNumbers(_tables.BytesOf(0), _context.Options);
+                _level0End = _nextFile += (ulong)Compaction.FileNumbersFor(_tables.BytesOf(0), _context.Options);
             }
 
             return new FlushJob(JobContext, table, position, _nextFile++);
@@ -218,30 +220,30 @@ public sealed partial class StorageEngine
 
         // The entries wrote nothing, so only the position advances.
         Probes.EmptyFlush.Hit();
-        _pending.Add(new TableChange([], [], position));
+        _pendingChanges.Add(new TableChange([], [], position));
         return null;
     }
 
     private CompactJob? NextCompaction()
     {
         if (_isCompacting) { return null; }
-        if (_reclaimAfter <= Flushed.Index)
+        if (_fullCompactAfter <= Flushed.Index)
         {
-            (_reclaimLevel, _reclaimBefore, _reclaimStart) = (0, _nextFile, _nextFile);
-            _reclaimAfter = null;
+            (_fullCompactLevel, _fullCompactLimit, _fullCompactStart) = (0, _nextFile, _nextFile);
+            _fullCompactAfter = null;
         }
 
-        if (MoveLevelsDown() || DropRangeDeletedFiles() || PurgesGoFirst) { return null; }
+        if (MoveLevelsDown() || DropRangeDeletedFiles() || GcHasPriority) { return null; }
         Compaction? compaction = _compactAllRequested ? CompactionPicker.PickAll(_tables)
-            : _withoutWork == _tables ? null
+            : _tablesWithoutWork == _tables ? null
             : CompactionPicker.Pick(_tables, _context.Options);
         bool isRewrite = compaction is null || _compactAllRequested;
         if (compaction is null)
         {
-            _withoutWork = _tables;
-            compaction = NextReclaim()
-                ?? CompactionPicker.PickForHiddenValues(_tables)
-                ?? CompactionPicker.PickMostlyHidden(_tables);
+            _tablesWithoutWork = _tables;
+            compaction = NextFullCompactionStep()
+                ?? CompactionPicker.PickForRangeDeletedValues(_tables)
+                ?? CompactionPicker.PickMostlyRangeDeleted(_tables);
         }
 
         if (compaction is null)
@@ -251,20 +253,20 @@ public sealed partial class StorageEngine
         }
 
         // Outputs in level 0 need lower numbers than the file of a running flush.
-        ulong reserved = (ulong)compaction.NumbersNeeded(_context.Options);
+        ulong reserved = (ulong)compaction.FileNumbersNeeded(_context.Options);
         bool isDuringFlush = compaction.ToLevel == 0 && _isFlushing;
         if (isDuringFlush && _level0End - _level0Next < reserved) { return null; }
         ICompactionFilter? filter;
-        using (ReadView flushed = OpenFlushed())
+        using (ReadView flushed = OpenFlushedView())
         {
             filter = _context.Keys.CreateFilter(flushed);
         }
 
         (_isCompacting, _wasPurgeLast) = (true, false);
-        if (compaction.IsMove && filter is null && !isRewrite && !compaction.HasObsoleteDeletions)
+        if (compaction.IsTrivialMove && filter is null && !isRewrite && !compaction.HasObsoleteDeletions)
         {
             Probes.FileMoved.Hit();
-            _pending.Add(new TableChange(compaction.Inputs, [(compaction.ToLevel, compaction.Inputs[0])]));
+            _pendingChanges.Add(new TableChange(compaction.Inputs, [(compaction.ToLevel, compaction.Inputs[0])]));
             return null;
         }
 
@@ -277,7 +279,11 @@ public sealed partial class StorageEngine
         };
         next += reserved;
         // The full compaction must also move these outputs down.
-        if (compaction.ToLevel == 0 && _reclaimLevel == 0) { _reclaimBefore = Math.Max(_reclaimBefore, next); }
+        if (compaction.ToLevel == 0 && _fullCompactLevel == 0)
+        {
+            _fullCompactLimit = Math.Max(_fullCompactLimit, next);
+        }
+
         return job;
     }
 
@@ -286,12 +292,12 @@ public sealed partial class StorageEngine
     // them, until the bottom has files.
     private bool MoveLevelsDown()
     {
-        int by = 0;
-        while (by < TableSet.Bottom && _tables.Levels[TableSet.Bottom - by].IsEmpty) { by++; }
-        if (by is 0 or TableSet.Bottom) { return false; }
+        int distance = 0;
+        while (distance < TableSet.Bottom && _tables.Levels[TableSet.Bottom - distance].IsEmpty) { distance++; }
+        if (distance is 0 or TableSet.Bottom) { return false; }
         _isCompacting = true;
-        IEnumerable<(int Level, TableFile Table)> sunk = _tables.Levels.Skip(1).SelectMany((level, above) => level.Select(table => (above + 1 + by, table)));
-        _pending.Add(new TableChange([.. _tables.Levels.Skip(1).SelectMany(level => level)], [.. sunk]));
+        IEnumerable<(int Level, TableFile Table)> moved = _tables.Levels.Skip(1).SelectMany((level, above) => level.Select(table => (above + 1 + distance, table)));
+        _pendingChanges.Add(new TableChange([.. _tables.Levels.Skip(1).SelectMany(level => level)], [.. moved]));
         return true;
     }
 
@@ -300,47 +306,54 @@ public sealed partial class StorageEngine
     {
         if (_tables.Hidden.IsEmpty) { return false; }
         _isCompacting = true;
-        _pending.Add(new TableChange(_tables.Hidden, []));
+        _pendingChanges.Add(new TableChange(_tables.Hidden, []));
         return true;
     }
 
     // Returns the next step of a full compaction. It goes level by level, because all garbage can be dropped only where
     // all versions of a key meet.
-    private Compaction? NextReclaim()
+    private Compaction? NextFullCompactionStep()
     {
-        for (; _reclaimLevel < TableSet.LevelCount; _reclaimLevel++, _reclaimBefore = _nextFile)
+        for (; _fullCompactLevel < TableSet.LevelCount; _fullCompactLevel++, _fullCompactLimit = _nextFile)
         {
-            ulong before = _tables.IsLowest(_reclaimLevel) ? _reclaimStart : _reclaimBefore;
-            if (CompactionPicker.PickOld(_tables, _reclaimLevel, before) is { } compaction) { return compaction; }
-            if (_reclaimLevel == TableSet.Bottom && _reclaimAfter is null) { _reclaimer.NoteFullCompaction(_tables); }
+            ulong before = _tables.IsBottommost(_fullCompactLevel) ? _fullCompactStart : _fullCompactLimit;
+            if (CompactionPicker.PickOlderThan(_tables, _fullCompactLevel, before) is { } compaction)
+            {
+                return compaction;
+            }
+
+            if (_fullCompactLevel == TableSet.Bottom && _fullCompactAfter is null)
+            {
+                _reclaimer.OnFullCompactionDone(_tables);
+            }
         }
 
         return null;
     }
 
-    private SurveyJob? NextSurvey()
+    private SampleJob? NextSampleJob()
     {
-        if (IsSpilling || _reclaimer.NextSurvey(Flushed.Index, DiskBytes) is not { } survey) { return null; }
-        IsResting = false;
-        if (survey.WithMemory) { _state.Acquire(); }
-        ReadView view = survey.WithMemory
-            ? new ReadView(_readers).Open(OwnState, _publishedSequence, Applied.Index)
-            : OpenFlushed();
-        return new(_context, view, survey.Divisor, survey.Seed);
+        if (IsSpilling || _reclaimer.NextSample(Flushed.Index, DiskBytes) is not { } sample) { return null; }
+        IsIdle = false;
+        if (sample.WithMemory) { _state.Acquire(); }
+        ReadView view = sample.WithMemory
+            ? new ReadView(_readers).Open(OwnerState, _publishedSequence, Applied.Index)
+            : OpenFlushedView();
+        return new(_context, view, sample.Divisor, sample.Seed);
     }
 
     private PurgeJob? NextPurge(bool onlyValues = false)
     {
-        if (_isCompacting || (!_reclaimer.IsUnderWay && _tables.Values.DeadBytes == 0)) { return null; }
-        using (Exclusive.Enter(_gate))
+        if (_isCompacting || (!_reclaimer.IsPassActive && _tables.Values.DeadBytes == 0)) { return null; }
+        using (LockScope.Enter(_gate))
         {
             // Delete obsolete files first, because the purge may need their space. Value-file GC waits for that only if
             // space is low; otherwise compactions would starve it.
-            bool mayWait = !onlyValues || _reclaimer.LacksSpace;
-            if (mayWait && (_isCleaning || _unused.Count + _leftOver.Count > 0)) { return null; }
+            bool mayWait = !onlyValues || _reclaimer.NeedsSpace;
+            if (mayWait && (_isCleaning || _obsoleteFiles.Count + _orphanNumbers.Count > 0)) { return null; }
         }
 
-        var next = onlyValues ? _reclaimer.NextCollection(_tables) : _reclaimer.NextPurge(_tables);
+        var next = onlyValues ? _reclaimer.NextValuePurge(_tables) : _reclaimer.NextPurge(_tables);
         if (next is not { } purge) { return null; }
 
         // An output in level 0 needs a lower number than the file of a running flush.
@@ -350,39 +363,39 @@ public sealed partial class StorageEngine
         int reserved = isDuringFlush ? 1 : 1 + (int)(purge.Table.ValueBytes / _context.Options.FileBytes);
         ulong number = isDuringFlush ? _level0Next++ : _nextFile;
         if (!isDuringFlush) { _nextFile += (ulong)reserved; }
-        if (purge.Level == 0 && _reclaimLevel == 0) { _reclaimBefore = Math.Max(_reclaimBefore, number + 1); }
-        return new(JobContext, OpenFlushed(), purge.Table, purge.Level, purge.Evacuated, number, reserved);
+        if (purge.Level == 0 && _fullCompactLevel == 0) { _fullCompactLimit = Math.Max(_fullCompactLimit, number + 1); }
+        return new(JobContext, OpenFlushedView(), purge.Table, purge.Level, purge.Evacuated, number, reserved);
     }
 
-    private ReadView OpenFlushed() => new ReadView(_readers).Open(new ReadState(_tables), 0, Flushed.Index);
+    private ReadView OpenFlushedView() => new ReadView(_readers).Open(new ReadState(_tables), 0, Flushed.Index);
 
     private ManifestJob? NextManifest()
     {
-        if (_isEditing || _pending.Count == 0) { return null; }
-        _isEditing = true;
+        if (_isWritingManifest || _pendingChanges.Count == 0) { return null; }
+        _isWritingManifest = true;
 
         // A failed edit may be on disk already. During a spill it is therefore retried alone: combined with a spilled
         // flush, it would be applied in memory only.
-        List<TableChange> taken = _pending[..(_hasEditFailed && _spilled.Count > 0 ? 1 : _pending.Count)];
+        List<TableChange> batch = _pendingChanges[..(_hasEditFailed && _spilled.Count > 0 ? 1 : _pendingChanges.Count)];
         var change = new TableChange(
-            [.. taken.SelectMany(change => change.Removed)], [.. taken.SelectMany(change => change.Added)],
-            taken.Select(change => change.Position).SingleOrDefault(position => position is not null));
-        _pending.RemoveRange(0, taken.Count);
+            [.. batch.SelectMany(change => change.Removed)], [.. batch.SelectMany(change => change.Added)],
+            batch.Select(change => change.Position).SingleOrDefault(position => position is not null));
+        _pendingChanges.RemoveRange(0, batch.Count);
         return new ManifestJob(_context.Options, _manifest, change, _tables, _nextFile, change.Position ?? Flushed)
         {
-            IsDurable = change.Position is null ? _durable is null : !_spilled.Contains(_waiting[0].Table),
+            IsDurable = change.Position is null ? _manifestTables is null : !_spilled.Contains(_immutables[0].Table),
         };
     }
 
-    private CleanJob? NextClean()
+    private CleanupJob? NextCleanup()
     {
         if (_isCleaning) { return null; }
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
-            if (_unused.Count == 0 && _leftOver.Count == 0) { return null; }
-            var job = new CleanJob(_context, [.. _unused], [.. _leftOver]);
-            _unused.Clear();
-            _leftOver.Clear();
+            if (_obsoleteFiles.Count == 0 && _orphanNumbers.Count == 0) { return null; }
+            var job = new CleanupJob(_context, [.. _obsoleteFiles], [.. _orphanNumbers]);
+            _obsoleteFiles.Clear();
+            _orphanNumbers.Clear();
             _isCleaning = true;
             return job;
         }
@@ -390,61 +403,64 @@ public sealed partial class StorageEngine
 
     private void CompleteFlush(FlushJob job, bool failed)
     {
-        if (TakeOutputs(job.Outputs, failed))
+        if (AcceptOutputs(job.Outputs, failed))
         {
             // Level 0 is ordered by file number, and this file has the newest data.
             ulong newest = _tables.Levels[0] is [var table0, ..] ? table0.Info.Number : 0;
             Invariant.Holds(newest < job.Outputs.FirstNumber, $"flush {job.Outputs.FirstNumber} after table {newest}");
             FlushedBytes += job.Outputs.Bytes;
-            _pending.Add(new TableChange([], [.. job.Outputs.Tables.Select(table => (0, table))], job.Position));
+            _pendingChanges.Add(new TableChange([], [.. job.Outputs.Tables.Select(table => (0, table))], job.Position));
         }
         else { _isFlushing = false; }
     }
 
     private void CompleteCompaction(CompactJob job, bool failed)
     {
-        Compaction done = job.Compaction;
-        _reclaimer.Merged(failed);
-        if (TakeOutputs(job.Outputs, failed))
+        Compaction compaction = job.Compaction;
+        _reclaimer.OnCompactionDone(failed);
+        if (AcceptOutputs(job.Outputs, failed))
         {
-            MergedBytes += job.Outputs.Bytes;
-            _pending.Add(new TableChange(done.Inputs, [.. job.Outputs.Tables.Select(table => (done.ToLevel, table))]));
+            CompactedBytes += job.Outputs.Bytes;
+            _pendingChanges.Add(new TableChange(
+                compaction.Inputs, [.. job.Outputs.Tables.Select(table => (compaction.ToLevel, table))]));
         }
         else { _isCompacting = false; }
     }
 
-    private void CompleteSurvey(SurveyJob job, bool failed)
+    private void CompleteSampleJob(SampleJob job, bool failed)
     {
-        if (!_isDisposed && _reclaimer.Surveyed(job, failed, Applied.Index)) { RequestFlush(); }
+        if (!_isDisposed && _reclaimer.OnSampleDone(job, failed, Applied.Index)) { RequestFlush(); }
     }
 
     private void CompletePurge(PurgeJob job, bool failed)
     {
-        _reclaimer.Purged(failed);
-        if (TakeOutputs(job.Outputs, failed))
+        _reclaimer.OnPurgeDone(failed);
+        if (AcceptOutputs(job.Outputs, failed))
         {
             Probes.Purged.Hit();
-            MergedBytes += job.Outputs.Bytes;
-            _pending.Add(new TableChange([job.Table], [.. job.Outputs.Tables.Select(table => (job.Level, table))]));
+            CompactedBytes += job.Outputs.Bytes;
+            _pendingChanges.Add(
+                new TableChange([job.Table], [.. job.Outputs.Tables.Select(table => (job.Level, table))]));
         }
         else { _isCompacting = false; }
     }
 
     // True if the job's files are to go into the manifest.
-    private bool TakeOutputs(TableOutputs outputs, bool failed)
+    private bool AcceptOutputs(TableOutputs outputs, bool failed)
     {
         if (!failed && !_isDisposed) { return true; }
-        Probes.Leftovers.Hit();
+        Probes.FailedJobLeftFiles.Hit();
         outputs.Dispose();
-        for (int i = 0; i < outputs.UsedNumbers; i++) { _leftOver.Add(outputs.FirstNumber + (ulong)i); }
+        for (int i = 0; i < outputs.UsedNumbers; i++) { _orphanNumbers.Add(outputs.FirstNumber + (ulong)i); }
         return false;
     }
 
     private void CompleteManifest(ManifestJob job, bool failed)
     {
         TableChange change = job.Change;
-        Invariant.Holds(_isEditing && job.Before == _tables, $"a manifest edit is based on outdated tables");
-        (_isEditing, _hasEditFailed) = (false, failed);
+        Invariant.Holds(
+            _isWritingManifest && job.BaseTables == _tables, $"a manifest edit is based on outdated tables");
+        (_isWritingManifest, _hasEditFailed) = (false, failed);
         if (_isDisposed)
         {
             change.ReleaseAdded();
@@ -454,19 +470,19 @@ public sealed partial class StorageEngine
         if (failed)
         {
             Probes.ManifestRetried.Hit();
-            _pending.Insert(0, change);
+            _pendingChanges.Insert(0, change);
             return;
         }
 
         MemTable? flushed = null;
         if (change.Position is { } position)
         {
-            Invariant.Holds(_waiting[0].Position == position, $"flushed up to {position}, expected {_waiting[0].Position}");
+            Invariant.Holds(_immutables[0].Position == position, $"flushed up to {position}, expected {_immutables[0].Position}");
             Invariant.Holds(
                 _isFlushing && Flushed.Index <= position.Index && position.Index <= Applied.Index,
                 $"a flush up to {position}; flushed {Flushed}, applied {Applied}, flushing {_isFlushing}");
-            flushed = _waiting[0].Table;
-            _waiting.RemoveAt(0);
+            flushed = _immutables[0].Table;
+            _immutables.RemoveAt(0);
             _spilled.Remove(flushed);
             if (job.IsDurable) { Flushed = position; }
             _isFlushing = false;
@@ -476,16 +492,16 @@ public sealed partial class StorageEngine
         if (change.Removed.Count > 0) { _isCompacting = false; }
         foreach (TableFile table in change.Removed)
         {
-            if (!change.Added.Any(added => added.Table == table)) { Retire(table); }
+            if (!change.Added.Any(added => added.Table == table)) { RetireFile(table); }
         }
 
-        foreach (ValueFile file in _tables.Values.GoneFrom(job.Next.Values)) { Retire(file); }
+        foreach (ValueFile file in _tables.Values.FilesMissingFrom(job.NewTables.Values)) { RetireFile(file); }
         TableSet before = _tables;
         PinManifestTables(job.IsDurable);
-        job.Next.Acquire();
-        _tables = job.Next;
-        DebtBytes = CompactionPicker.DebtOf(_tables, _context.Options);
-        SwitchState();
+        job.NewTables.Acquire();
+        _tables = job.NewTables;
+        CompactionDebtBytes = CompactionPicker.DebtOf(_tables, _context.Options);
+        InstallReadState();
         before.Release();
         change.ReleaseAdded();
         flushed?.Release();
@@ -496,45 +512,45 @@ public sealed partial class StorageEngine
     {
         if (isManifestCurrent)
         {
-            _durable?.Release();
-            _durable = null;
+            _manifestTables?.Release();
+            _manifestTables = null;
         }
-        else if (_durable is null)
+        else if (_manifestTables is null)
         {
             _tables.Acquire();
-            _durable = _tables;
+            _manifestTables = _tables;
         }
     }
 
-    private void CompleteClean(CleanJob job, bool failed)
+    private void CompleteCleanup(CleanupJob job, bool failed)
     {
         _isCleaning = false;
         if (!failed)
         {
-            _heldBytes -= job.Files.Sum(static file => file.Length);
-            Invariant.Holds(_heldBytes >= 0, $"{-_heldBytes} more bytes were deleted than retired");
+            _obsoleteBytes -= job.Files.Sum(static file => file.Length);
+            Invariant.Holds(_obsoleteBytes >= 0, $"{-_obsoleteBytes} more bytes were deleted than retired");
             return;
         }
 
-        foreach (EngineFile file in job.Files) { AddUnused(file); }
-        _leftOver.AddRange(job.Numbers);
+        foreach (EngineFile file in job.Files) { QueueForDeletion(file); }
+        _orphanNumbers.AddRange(job.OrphanNumbers);
     }
 
     // The file has left the current set of tables.
-    private void Retire(EngineFile file)
+    private void RetireFile(EngineFile file)
     {
-        _heldBytes += file.Length;
-        file.MarkUnused(AddUnused);
+        _obsoleteBytes += file.Length;
+        file.MarkObsolete(QueueForDeletion);
     }
 
     // Runs on the thread that released the file's last reference.
-    private void AddUnused(EngineFile file)
+    private void QueueForDeletion(EngineFile file)
     {
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
             if (!_isDisposed)
             {
-                _unused.Add(file);
+                _obsoleteFiles.Add(file);
                 return;
             }
         }

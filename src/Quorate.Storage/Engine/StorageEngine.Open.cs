@@ -19,7 +19,7 @@ public sealed partial class StorageEngine
         IFileSystem files, string directory, EngineOptions options, EngineKeys keys, BlockCache? cache = null)
     {
         Invariant.Holds(!options.Problems().Any(), $"{string.Join(' ', options.Problems())}");
-        var context = new EngineContext(files, directory, options, keys, cache ?? new(OwnCacheBytes));
+        var context = new EngineContext(files, directory, options, keys, cache ?? new(PrivateCacheBytes));
         EngineFiles.CreateDirectory(files, directory);
         IReadOnlyList<string> names = files.List(directory);
         var opened = new List<TableFile>();
@@ -35,21 +35,21 @@ public sealed partial class StorageEngine
             // Without a seal (the marker written after its fsync), the last edit may exist only in the page cache:
             // after a failed fsync Linux still returns its bytes, and no later fsync writes them (Rebello et al., ATC
             // 2020).
-            if (content is { IsSealed: true }) { manifest.Continue(content); }
+            if (content is { IsSealed: true }) { manifest.Resume(content); }
             else
             {
-                manifest.ReplaceLater(content?.Generation ?? 0);
-                ManifestEdit whole = state.ToEdit();
-                try { manifest.Append(whole, () => whole); }
+                manifest.SetBaseGeneration(content?.Generation ?? 0);
+                ManifestEdit snapshot = state.ToEdit();
+                try { manifest.Append(snapshot, () => snapshot); }
                 catch (DiskException full) when (full.Fault == DiskFault.Full && content is not null)
                 {
                     // The next edit replaces the manifest. Until then, the one on disk must describe the same state.
-                    if (!IsOnDisk(files, directory, content)) { throw; }
+                    if (!IsManifestDurable(files, directory, content)) { throw; }
                 }
             }
 
             // Files may be deleted only now that the manifest is durable.
-            DeleteUnknown(files, directory, names, [.. state.Tables.Select(static entry => entry.Table.Name), .. values.All.Select(static file => file.Name)]);
+            DeleteOrphanFiles(files, directory, names, [.. state.Tables.Select(static entry => entry.Table.Name), .. values.All.Select(static file => file.Name)]);
             return new StorageEngine(context, manifest, state, tables);
         }
         catch
@@ -66,7 +66,7 @@ public sealed partial class StorageEngine
     /// </summary>
     /// <exception cref="CorruptFileException">The manifest is damaged or missing.</exception>
     /// <exception cref="DiskException">An I/O operation failed.</exception>
-    public static LogPosition FlushedIn(IFileSystem files, string directory) =>
+    public static LogPosition ReadFlushedPosition(IFileSystem files, string directory) =>
         ReadManifest(files, directory, files.List(directory))?.State.Position ?? LogPosition.Zero;
 
     /// <summary>
@@ -92,21 +92,21 @@ public sealed partial class StorageEngine
         }
 
         long checkedBytes = 0;
-        foreach (ValueFile file in values.All) { file.Check([], long.MaxValue, ref checkedBytes); }
+        foreach (ValueFile file in values.All) { file.VerifyPart([], long.MaxValue, ref checkedBytes); }
 
         EngineFiles.CreateDirectory(files, directory);
-        ManifestWriter.WriteFirst(files, directory, content.Generation, content.State.ToEdit());
+        ManifestWriter.WriteInitial(files, directory, content.Generation, content.State.ToEdit());
     }
 
     // After a rewrite of the manifest failed on a full disk, returns true if the manifest on disk has the state that
     // was read. That also holds for a later generation: the rewrite then failed only in writing the seal.
-    private static bool IsOnDisk(IFileSystem files, string directory, ManifestContent read)
+    private static bool IsManifestDurable(IFileSystem files, string directory, ManifestContent expected)
     {
         string path = EngineFiles.PathOf(directory, EngineFiles.Manifest);
         DiskContent.SyncAndEvict(files, path);
         files.SyncDirectory(directory);
         ManifestContent durable = ManifestContent.Read(files, path);
-        return durable.Generation > read.Generation || durable.End == read.End;
+        return durable.Generation > expected.Generation || durable.End == expected.End;
     }
 
     // Null for an engine that does not exist yet.
@@ -116,7 +116,7 @@ public sealed partial class StorageEngine
         if (names.Contains(EngineFiles.Manifest)) { return ManifestContent.Read(files, path); }
 
         // An engine writes its manifest before its first file.
-        return names.Any(EngineFiles.IsOurs) ? throw new CorruptFileException(path, 0, "it is missing, but there are table files") : null;
+        return names.Any(EngineFiles.IsDataFileName) ? throw new CorruptFileException(path, 0, "it is missing, but there are table files") : null;
     }
 
     private static TableSet OpenTables(EngineContext context, ManifestState state, List<TableFile> opened, ValueFiles values)
@@ -134,13 +134,13 @@ public sealed partial class StorageEngine
         return tables;
     }
 
-    private static void DeleteUnknown(IFileSystem files, string directory, IReadOnlyList<string> names, IEnumerable<string> known)
+    private static void DeleteOrphanFiles(IFileSystem files, string directory, IReadOnlyList<string> names, IEnumerable<string> known)
     {
         var kept = new SortedSet<string>(known, StringComparer.Ordinal);
         foreach (string name in names)
         {
-            bool isOurs = EngineFiles.IsOurs(name) || name == EngineFiles.NewManifest;
-            if (isOurs && !kept.Contains(name) && files.Exists(EngineFiles.PathOf(directory, name)))
+            bool isEngineFile = EngineFiles.IsDataFileName(name) || name == EngineFiles.NewManifest;
+            if (isEngineFile && !kept.Contains(name) && files.Exists(EngineFiles.PathOf(directory, name)))
             {
                 files.Delete(EngineFiles.PathOf(directory, name));
             }

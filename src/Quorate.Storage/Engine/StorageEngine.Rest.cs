@@ -7,32 +7,32 @@ namespace Quorate.Storage.Engine;
 public sealed partial class StorageEngine
 {
     /// <summary>
-    /// True after <see cref="Rest"/> has closed all files, until a view is opened, a job ends or a
-    /// <see cref="SurveyJob"/> starts.
+    /// True after <see cref="ReleaseIdleResources"/> has closed all files, until a view is opened, a job ends or a
+    /// <see cref="SampleJob"/> starts.
     /// </summary>
-    public bool IsResting { get; private set; }
+    public bool IsIdle { get; private set; }
 
     /// <summary>
     /// Frees caches and buffers. It also closes the files and drops their filters and index roots, unless a view or a
     /// job needs them. Everything is restored on demand, so the thread that owns the engine may call it at any time.
     /// </summary>
     /// <returns>True if there were files to close.</returns>
-    public bool Rest()
+    public bool ReleaseIdleResources()
     {
         if (_isDisposed) { return false; }
         FreeRecordCache();
-        _reader.Release();
-        _readers.Rest();
-        _context.Publishes.Rest();
+        _ownerReader.Release();
+        _readers.Trim();
+        _context.Publishes.TrimToLatest();
         if (_active is { Count: 0, HasLargeFilter: true })
         {
-            MemTable before = _active;
-            _active = new(_context.Keys.FilterPrefixLength) { After = _sequence };
-            SwitchState();
-            before.Release();
+            MemTable previous = _active;
+            _active = new(_context.Keys.FilterPrefixLength) { BaseSequence = _sequence };
+            InstallReadState();
+            previous.Release();
         }
 
-        bool hasWork = _isFlushing || _isCompacting || _isEditing || _isCleaning || _isScrubbing || _waiting.Count + _pending.Count > 0;
+        bool hasWork = _isFlushing || _isCompacting || _isWritingManifest || _isCleaning || _isScrubbing || _immutables.Count + _pendingChanges.Count > 0;
         return !hasWork && CloseFiles();
     }
 
@@ -41,12 +41,12 @@ public sealed partial class StorageEngine
     private void ReopenForReaders()
     {
         // No reader is left if nothing else holds the state, the set or any of its tables. See CloseFiles.
-        if (_state.IsHeldBy(1) && _tables.IsHeldBy(2) && _tables.IsSoleHolder) { return; }
+        if (_state.HasRefCount(1) && _tables.HasRefCount(2) && _tables.IsSoleOwner) { return; }
         try
         {
-            _tables.Wake();
+            _tables.ReopenFiles();
         }
-        catch (Exception refusal) when (refusal is DiskException or CorruptFileException)
+        catch (Exception error) when (error is DiskException or CorruptFileException)
         {
             // The reader that needs the file reports the error.
         }
@@ -55,20 +55,20 @@ public sealed partial class StorageEngine
     private bool CloseFiles()
     {
         bool wereOpen;
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
             // A reader must acquire the state under this lock. If only the engine holds the state, and only the engine
             // and that state hold the set of tables, no view reads this set. An older view may still hold an older set,
             // however, which shares tables with this one or has obsolete tables that share its value files.
-            if (!_state.IsHeldBy(1) || !_tables.IsHeldBy(2) || _heldBytes > 0 || !_tables.IsSoleHolder)
+            if (!_state.HasRefCount(1) || !_tables.HasRefCount(2) || _obsoleteBytes > 0 || !_tables.IsSoleOwner)
             {
                 return false;
             }
-            wereOpen = _tables.Rest();
-            IsResting = true;
+            wereOpen = _tables.CloseFiles();
+            IsIdle = true;
         }
 
-        _manifest.Rest();
+        _manifest.TrimBuffer();
         return wereOpen;
     }
 }

@@ -4,9 +4,9 @@ namespace Quorate.Storage.Engine;
 public sealed partial class StorageEngine
 {
     private readonly byte[] _scrubStart = []; // The start of a file. A step from here also verifies the metadata.
-    private ulong _scrubFile; // The EngineFile.SortKey of the current file. Earlier files are done.
+    private ulong _scrubSortKey; // The EngineFile.SortKey of the current file. Earlier files are done.
     private ulong _scrubEnd;  // Files with this SortKey or higher were created during the pass, and wait for the next.
-    private byte[]? _scrubFrom; // The position in the current file, or null outside a pass.
+    private byte[]? _scrubPosition; // The position in the current file, or null outside a pass.
     private bool _isScrubbing;
 
     /// <summary>Bytes that scrubs have verified since the engine was opened.</summary>
@@ -15,9 +15,9 @@ public sealed partial class StorageEngine
     /// <summary>Starts a pass over all files, or restarts the current one.</summary>
     public void BeginScrub()
     {
-        _scrubFile = 0;
+        _scrubSortKey = 0;
         _scrubEnd = 2 * _nextFile;
-        _scrubFrom = _scrubStart;
+        _scrubPosition = _scrubStart;
     }
 
     /// <summary>Returns the next step of the pass, as an ordinary job. The caller sets the pace.</summary>
@@ -25,32 +25,35 @@ public sealed partial class StorageEngine
     /// <returns>Null if the previous step is still running, or the pass has ended.</returns>
     public EngineJob? NextScrub(long bytes)
     {
-        if (_isDisposed || _isScrubbing || _scrubFrom is null) { return null; }
+        if (_isDisposed || _isScrubbing || _scrubPosition is null) { return null; }
         EngineFile? next = _tables.Levels.SelectMany(static level => level).Concat<EngineFile>(_tables.Values.Files)
-            .Where(file => file.Order >= _scrubFile && file.Order < _scrubEnd)
-            .MinBy(static file => file.Order);
+            .Where(file => file.SortKey >= _scrubSortKey && file.SortKey < _scrubEnd)
+            .MinBy(static file => file.SortKey);
         if (next is null)
         {
-            _scrubFrom = null;
+            _scrubPosition = null;
             return null;
         }
 
         // A partly verified file may have been deleted.
-        if (next.Order != _scrubFile) { _scrubFrom = _scrubStart; }
-        _scrubFile = next.Order;
+        if (next.SortKey != _scrubSortKey) { _scrubPosition = _scrubStart; }
+        _scrubSortKey = next.SortKey;
         _isScrubbing = true;
-        return new ScrubJob(next, _scrubFrom, bytes);
+        return new ScrubJob(next, _scrubPosition, bytes);
     }
 
     private void CompleteScrub(ScrubJob job, bool failed)
     {
         _isScrubbing = false;
         ScrubbedBytes += job.Bytes;
-        if (_scrubFile != job.File.Order || _scrubFrom is null) { return; } // Another pass has begun.
+        if (_scrubSortKey != job.File.SortKey || _scrubPosition is null) { return; } // Another pass has begun.
 
         // The caller has seen the error of a failed step, so the pass continues with the next file.
-        if (failed || job.Next is null) { (_scrubFile, _scrubFrom) = (_scrubFile + 1, _scrubStart); }
-        else { _scrubFrom = job.Next; }
+        if (failed || job.ResumePosition is null)
+        {
+            (_scrubSortKey, _scrubPosition) = (_scrubSortKey + 1, _scrubStart);
+        }
+        else { _scrubPosition = job.ResumePosition; }
     }
 }
 
@@ -77,12 +80,12 @@ internal sealed class ScrubJob : EngineJob
     public long Bytes => _bytes;
 
     // Where the next part begins; null at the end of the file.
-    public byte[]? Next { get; private set; }
+    public byte[]? ResumePosition { get; private set; }
 
     public override void Run()
     {
-        if (_from.Length == 0) { File.CheckName(); }
-        Next = File.Check(_from, _maxBytes, ref _bytes);
+        if (_from.Length == 0) { File.ThrowIfMissing(); }
+        ResumePosition = File.VerifyPart(_from, _maxBytes, ref _bytes);
     }
 
     internal override void ReleaseInputs() => File.Release();

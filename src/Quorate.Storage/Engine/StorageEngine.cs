@@ -14,14 +14,14 @@ namespace Quorate.Storage.Engine;
 /// </remarks>
 public sealed partial class StorageEngine : IStoreWriter, IDisposable
 {
-    private const long OwnCacheBytes = 8 * 1024 * 1024; // For an engine that is given no cache.
+    private const long PrivateCacheBytes = 8 * 1024 * 1024; // For an engine that is given no cache.
 
     private readonly EngineContext _context;
-    private readonly PointReaders _readers;
-    private readonly PointReader _reader; // Holds the results of the owner's reads until the next publish.
+    private readonly ReadPools _readers;
+    private readonly PointReader _ownerReader; // Holds the results of the owner's reads until the next publish.
 
     // Remembers dead runs: key ranges in which all rows are deleted, so that cursors can skip them.
-    private readonly DeadRunIndex _dead;
+    private readonly DeadRunIndex _deadRuns;
     private readonly object _gate = new(); // Guards what OpenReadView reads, and the list of unused files.
 
     // Only the owner writes these fields, and it does so under _gate.
@@ -31,7 +31,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     // sequence numbers, so views could not filter out the unpublished writes in newer files.
     private ReadState? _publishedState;
     private ulong _publishedSequence; // The sequence number that views see. Invariant: _publishedSequence <= _sequence.
-    private DeadRuns? _publishedDead; // The key ranges known to have no live row, as of the last publish.
+    private DeadRunTree? _publishedDeadRuns; // The key ranges known to have no live row, as of the last publish.
     private bool _isDisposed;
 
     // Keeps the results of the owner's reads valid while a long command is paused.
@@ -43,13 +43,13 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     {
         _context = context;
         _readers = new(context);
-        _reader = new(context.Keys, _readers.Counter, isOwner: true);
-        _dead = new(() => _sequence);
+        _ownerReader = new(context.Keys, _readers.Counter, isWriterThread: true);
+        _deadRuns = new(() => _sequence);
         _reclaimer = new(context.Options);
         _manifest = manifest;
         _nextFile = recovered.NextFile;
         _tables = tables;
-        DebtBytes = CompactionPicker.DebtOf(tables, context.Options);
+        CompactionDebtBytes = CompactionPicker.DebtOf(tables, context.Options);
         Applied = recovered.Position;
         Flushed = recovered.Position;
         _active = new(context.Keys.FilterPrefixLength);
@@ -63,13 +63,13 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>
     /// True while the block cache misses often and reads wait for the disk, so that <see cref="PrefetchFor"/> helps.
     /// </summary>
-    public bool ReadsDisk => _readers.ReadsDisk;
+    public bool IsDiskBound => _readers.ReadsDisk;
 
     /// <summary>The number of calls of <see cref="PrefetchFor"/> since the engine was opened.</summary>
     public long Prefetches { get; private set; }
 
     /// <summary>Receives the key of each put and point deletion, on the owner's thread. Default: null.</summary>
-    public RowWeigher? WriteWatcher { get; set; }
+    public KeySampleCallback? WriteObserver { get; set; }
 
     /// <summary>
     /// The feature level that all cluster members support. It decides which formats new files may have.
@@ -85,13 +85,13 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         get
         {
             long bytes = ActiveBytes;
-            foreach ((MemTable table, LogPosition _) in _waiting) { bytes += table.Bytes; }
+            foreach ((MemTable table, LogPosition _) in _immutables) { bytes += table.Bytes; }
             return bytes;
         }
     }
 
     /// <summary>True while a memtable is being flushed, or waits for its flush.</summary>
-    public bool HasWaitingMemTables => _waiting.Count > 0;
+    public bool HasWaitingMemTables => _immutables.Count > 0;
 
     /// <summary>The size of all live files, without those that only views and checkpoints still hold.</summary>
     public long DiskBytes => _tables.DiskBytes;
@@ -112,19 +112,19 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         get
         {
             EngineOptions options = _context.Options;
-            int waiting = _waiting.Count >= options.MaxWaitingMemTables ? 1000
-                : _waiting.Count == 0 ? 0 : (_waiting.Count - 1) * 1000 / (options.MaxWaitingMemTables - 1);
-            long debt = (long)((Int128)DebtBytes * 1000 / options.MaxDebtBytes);
+            int waiting = _immutables.Count >= options.MaxWaitingMemTables ? 1000
+                : _immutables.Count == 0 ? 0 : (_immutables.Count - 1) * 1000 / (options.MaxWaitingMemTables - 1);
+            long debt = (long)((Int128)CompactionDebtBytes * 1000 / options.MaxDebtBytes);
             return (int)Math.Min(int.MaxValue, Math.Max(waiting, debt));
         }
     }
 
     /// <summary>How many more bytes can be flushed before level 0 has so many runs that writes are refused.</summary>
-    public long Level0RoomBytes =>
-        Math.Max(0, MaxLevel0Runs - _tables.Level0Runs - _waiting.Count) * _context.Options.MemTableBytes;
+    public long Level0HeadroomBytes =>
+        Math.Max(0, MaxLevel0Runs - _tables.Level0Runs - _immutables.Count) * _context.Options.MemTableBytes;
 
     // The state for the owner's reads, which must also find staged writes: those that the memtable has not indexed yet.
-    private ReadState OwnState
+    private ReadState OwnerState
     {
         get
         {
@@ -155,44 +155,45 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>
     /// The compaction debt: the bytes by which the levels exceed their targets, plus level 0 if its compaction is due.
     /// </summary>
-    public long DebtBytes { get; private set; }
+    public long CompactionDebtBytes { get; private set; }
 
     /// <inheritdoc/>
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
-        FindRecent(key, out value) ?? _reader.TryGet(OwnState, _sequence, records: null, key, out value);
+        FindRecent(key, out value) ?? _ownerReader.TryGet(OwnerState, _sequence, recordCache: null, key, out value);
 
     /// <inheritdoc/>
     public bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head)
     {
-        if (FindRecent(key, out ReadOnlySpan<byte> value) is not { } isThere)
+        if (FindRecent(key, out ReadOnlySpan<byte> value) is not { } exists)
         {
-            return _reader.TryGetHead(OwnState, _sequence, records: null, key, out head);
+            return _ownerReader.TryGetHead(OwnerState, _sequence, recordCache: null, key, out head);
         }
 
         head = new(value);
-        return isThere;
+        return exists;
     }
 
     /// <inheritdoc/>
     public bool TryGetFirst(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        bool isThere = TryGetFirstHead(prefix, from, out key, out ValueHead head);
-        value = _reader.Complete(head);
-        return isThere;
+        bool exists = TryGetFirstHead(prefix, from, out key, out ValueHead head);
+        value = _ownerReader.ReadFullValue(head);
+        return exists;
     }
 
     /// <inheritdoc/>
     public bool TryGetFirstHead(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ValueHead head) =>
-        _reader.TryGetFirstHead(this, OwnState, _sequence, prefix, from, out key, out head);
+        _ownerReader.TryGetFirstHead(this, OwnerState, _sequence, prefix, from, out key, out head);
 
     /// <inheritdoc/>
     /// <remarks>
     /// The cursor sees all earlier writes, even unpublished ones, and no later write. Only the owner may move it.
     /// </remarks>
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
-        new StoreCursor(OwnState, _sequence, lower, upper, new(_dead, _dead.Runs, IsOwner: true), _readers.Counter);
+        new StoreCursor(
+            OwnerState, _sequence, lower, upper, new(_deadRuns, _deadRuns.Runs, IsWriter: true), _readers.Counter);
 
     /// <inheritdoc/>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Put(key, value, tail: default);
@@ -201,12 +202,12 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail)
     {
         Invariant.Holds(key.Length > 0, $"an empty key");
-        _records?.Written(RecordCache.HashOf(key), _sequence + 1);
-        _dead.Written(key);
+        _recordCache?.Invalidate(RecordCache.HashOf(key), _sequence + 1);
+        _deadRuns.OnPut(key);
 
         // Keys that start with 0 hold replication metadata, which is written even when a shard is idle.
-        if (key[0] != 0) { _reclaimer.NotePut(); }
-        WriteWatcher?.Invoke(key, key.Length + head.Length + tail.Length);
+        if (key[0] != 0) { _reclaimer.OnPut(); }
+        WriteObserver?.Invoke(key, key.Length + head.Length + tail.Length);
         _active.Stage(++_sequence, key, head, isTombstone: false, tail);
     }
 
@@ -214,9 +215,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public void Delete(ReadOnlySpan<byte> key)
     {
         Invariant.Holds(key.Length > 0, $"an empty key");
-        _records?.Written(RecordCache.HashOf(key), _sequence + 1);
-        _reclaimer.NoteGarbage();
-        WriteWatcher?.Invoke(key, key.Length);
+        _recordCache?.Invalidate(RecordCache.HashOf(key), _sequence + 1);
+        _reclaimer.OnDeletion();
+        WriteObserver?.Invoke(key, key.Length);
         _active.Stage(++_sequence, key, default, isTombstone: true);
     }
 
@@ -228,21 +229,22 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
         // Skip the leading part of the range if it is known to be deleted already. This is common when a queue is
         // trimmed repeatedly, each time from its first key.
-        ReadOnlySpan<byte> from = _dead.EndOfRun(lower);
+        ReadOnlySpan<byte> from = _deadRuns.EndOfRun(lower);
         if (from.SequenceCompareTo(upper) >= 0) { return; }
-        _records?.WrittenRange(from, upper, _sequence + 1);
-        _reclaimer.NoteGarbage();
+        _recordCache?.InvalidateRange(from, upper, _sequence + 1);
+        _reclaimer.OnDeletion();
         int skips = _active.DeleteRange(++_sequence, from, upper);
-        _dead.Skipped(skips);
+        _deadRuns.CountSkips(skips);
         if (skips < DeadRunIndex.MinSkips) { return; }
-        _dead.Found(new(lower.ToArray(), upper.ToArray()), _sequence, new(_dead, _dead.Runs, IsOwner: true));
+        _deadRuns.ReportRun(
+            new(lower.ToArray(), upper.ToArray()), _sequence, new(_deadRuns, _deadRuns.Runs, IsWriter: true));
     }
 
     /// <inheritdoc/>
     public void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
     {
         Prefetches++;
-        _reader.PrefetchFor(OwnState, _sequence, prefix, from);
+        _ownerReader.PrefetchFor(OwnerState, _sequence, prefix, from);
     }
 
     /// <summary>Makes all writes since the last publish visible to new views, as of this position.</summary>
@@ -251,39 +253,39 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     {
         Invariant.Holds(applied.Index >= Applied.Index, $"publish of {applied} after {Applied}");
         _active.LinkStaged();
-        _dead.TakeReports(_state);
+        _deadRuns.ApplyReports(_state);
         if (_sequence != _publishedSequence) { _context.Publishes.Add(applied.Index, _sequence); }
-        ReadState? before = _publishedState;
-        using (Exclusive.Enter(_gate))
+        ReadState? preSpillState = _publishedState;
+        using (LockScope.Enter(_gate))
         {
             Applied = applied;
             _publishedSequence = _sequence;
-            _publishedDead = _dead.Runs;
+            _publishedDeadRuns = _deadRuns.Runs;
             _publishedState = null;
         }
 
-        before?.Release();
-        _reader.Release();
+        preSpillState?.Release();
+        _ownerReader.Release();
         _suspended.Release();
 
         // Spilled writes become durable with the next flush that ends at a publish.
-        if (_flushRequested || before is not null || IsMemTableFull) { Rotate(); }
+        if (_flushRequested || preSpillState is not null || IsMemTableFull) { RotateMemTable(); }
     }
 
     /// <summary>
     /// Lets new views skip the fully deleted key ranges that readers have reported (<see cref="DeadRunIndex"/>). The
     /// owner calls it periodically.
     /// </summary>
-    public void LearnDeadRuns()
+    public void PublishDeadRuns()
     {
         if (_isDisposed) { return; }
-        _dead.TakeReports(OwnState);
-        if (_publishedDead == _dead.Runs || _sequence != _publishedSequence) { return; }
-        using (Exclusive.Enter(_gate)) { _publishedDead = _dead.Runs; }
+        _deadRuns.ApplyReports(OwnerState);
+        if (_publishedDeadRuns == _deadRuns.Runs || _sequence != _publishedSequence) { return; }
+        using (LockScope.Enter(_gate)) { _publishedDeadRuns = _deadRuns.Runs; }
     }
 
     /// <summary>The number of deleted rows that cursors and range deletions have stepped over.</summary>
-    internal long SkippedRows => _dead.Skips;
+    internal long SkippedRows => _deadRuns.Skips;
 
     /// <summary>The index searches in the active memtable that <see cref="RecentNodes"/> could not avoid.</summary>
     internal (long Lookups, long Scans) MemTableSearches => (_active.Searches, _active.VersionSearches);
@@ -295,16 +297,16 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// </summary>
     public void Suspend()
     {
-        _suspended.Hold(OwnState, _sequence);
+        _suspended.Pin(OwnerState, _sequence);
         if (!IsMemTableFull || _sequence == _publishedSequence) { return; }
         if (_publishedState is null)
         {
             _state.Acquire();
-            using (Exclusive.Enter(_gate)) { _publishedState = _state; }
+            using (LockScope.Enter(_gate)) { _publishedState = _state; }
         }
 
         MemTable full = _active;
-        Rotate();
+        RotateMemTable();
         _spilled.Add(full);
     }
 
@@ -320,14 +322,14 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <exception cref="ObjectDisposedException">The engine was disposed.</exception>
     public IReadView OpenReadView()
     {
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            IsResting = false;
+            IsIdle = false;
             ReadState state = _publishedState ?? _state;
             state.Acquire();
-            DeadRunHints dead = new(_dead, _publishedDead);
-            return _readers.TakeView().Open(state, _publishedSequence, Applied.Index, _records, dead);
+            DeadRunHints dead = new(_deadRuns, _publishedDeadRuns);
+            return _readers.RentView().Open(state, _publishedSequence, Applied.Index, _recordCache, dead);
         }
     }
 
@@ -339,29 +341,29 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public void Dispose()
     {
         IReadOnlyList<EngineFile> unused;
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
             if (_isDisposed) { return; }
             _isDisposed = true;
-            unused = [.. _unused];
-            _unused.Clear();
+            unused = [.. _obsoleteFiles];
+            _obsoleteFiles.Clear();
         }
 
         _active.LinkStaged(); // Later reads of the sizes must not touch freed memory.
-        _reader.Release();
+        _ownerReader.Release();
         FreeRecordCache();
         ReopenForReaders();
         foreach (EngineFile file in unused) { file.Close(); }
-        foreach (TableChange change in _pending) { change.ReleaseAdded(); }
-        _pending.Clear();
+        foreach (TableChange change in _pendingChanges) { change.ReleaseAdded(); }
+        _pendingChanges.Clear();
         _suspended.Release();
         _publishedState?.Release();
-        _durable?.Release();
+        _manifestTables?.Release();
         _state.Release();
         _tables.Release();
         _active.Release();
-        foreach ((MemTable table, LogPosition _) in _waiting) { table.Release(); }
-        _waiting.Clear();
+        foreach ((MemTable table, LogPosition _) in _immutables) { table.Release(); }
+        _immutables.Clear();
     }
 
     // Looks the key up in the memtable's cache of recent keys. Returns whether it exists, or null if it needs a search.

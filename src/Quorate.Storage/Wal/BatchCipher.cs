@@ -8,23 +8,23 @@ namespace Quorate.Storage.Wal;
 /// </summary>
 internal sealed class BatchCipher(IRecordCipher cipher) : IDisposable
 {
-    private const int ContextBytes = 68; // The header without its two checksums.
-    private const int KeepBytes = 8 * 1024 * 1024;
+    private const int AssociatedDataBytes = 68; // The header without its two checksums.
+    private const int MaxRetainedBytes = 8 * 1024 * 1024;
 
     private readonly ByteWriter _buffer = new();
 
     /// <summary>Returns null if the disk is not encrypted.</summary>
-    public static BatchCipher? For(IFileSystem files) =>
+    public static BatchCipher? CreateIfEncrypted(IFileSystem files) =>
         files.NewCipher(RecordFile.Log) is { } cipher ? new(cipher) : null;
 
     /// <summary>Returns the header, the encrypted records and the padding, as they go to disk in one write.</summary>
     public ReadOnlySpan<byte> Encrypt(in BatchHeader header, ReadOnlySpan<byte> records, int paddedBytes)
     {
-        _buffer.Clear(KeepBytes);
+        _buffer.Clear(MaxRetainedBytes);
         Span<byte> batch = _buffer.Reserve(paddedBytes);
         Span<byte> body = batch.Slice(BatchHeader.Bytes, (int)header.BodyBytes);
         header.WriteTo(batch);
-        cipher.Encrypt(records, batch[..ContextBytes], body);
+        cipher.Encrypt(records, batch[..AssociatedDataBytes], body);
         (header with { BodyCrc = Crc32C.Compute(body) }).WriteTo(batch);
         batch[(BatchHeader.Bytes + body.Length)..].Clear();
         return batch;
@@ -35,12 +35,12 @@ internal sealed class BatchCipher(IRecordCipher cipher) : IDisposable
     {
         records = default;
         if (body.Length < IRecordCipher.Overhead) { return false; }
-        Span<byte> context = stackalloc byte[BatchHeader.Bytes];
-        header.WriteTo(context);
-        _buffer.Clear(KeepBytes);
-        Span<byte> plain = _buffer.Reserve(body.Length - IRecordCipher.Overhead);
-        if (!cipher.TryDecrypt(body, context[..ContextBytes], plain)) { return false; }
-        records = plain;
+        Span<byte> associatedData = stackalloc byte[BatchHeader.Bytes];
+        header.WriteTo(associatedData);
+        _buffer.Clear(MaxRetainedBytes);
+        Span<byte> plaintext = _buffer.Reserve(body.Length - IRecordCipher.Overhead);
+        if (!cipher.TryDecrypt(body, associatedData[..AssociatedDataBytes], plaintext)) { return false; }
+        records = plaintext;
         return true;
     }
 

@@ -48,13 +48,13 @@ internal readonly record struct BatchHeader
     /// <summary>
     /// The end of the previous batch. It equals <see cref="Position"/>, except in the first batch of a segment.
     /// </summary>
-    public WalPosition Previous { get; init; }
+    public WalPosition PreviousEnd { get; init; }
 
     /// <summary>Everything before this was durable when the batch was written.</summary>
     public WalPosition Synced { get; init; }
 
     /// <summary>The earliest segment still needed once this batch is durable.</summary>
-    public ulong FirstLive { get; init; }
+    public ulong FirstLiveSegment { get; init; }
 
     /// <summary>Length of the segment's file.</summary>
     public uint SegmentBytes { get; init; }
@@ -64,51 +64,51 @@ internal readonly record struct BatchHeader
     public uint BodyCrc { get; init; }
 
     /// <summary>Where the next batch of the segment begins.</summary>
-    public long End => Position.Offset + Padded(BodyBytes);
+    public long End => Position.Offset + PaddedSize(BodyBytes);
 
     /// <summary>The size of a batch, including its header and its padding to whole sectors.</summary>
-    public static long Padded(long bodyBytes) =>
+    public static long PaddedSize(long bodyBytes) =>
         (Bytes + bodyBytes + SectorBytes - 1) / SectorBytes * SectorBytes;
 
     /// <summary>True if the bytes begin with a header that has a valid checksum. It does not check the body.</summary>
-    public static bool TryRead(ReadOnlySpan<byte> from, out BatchHeader header)
+    public static bool TryRead(ReadOnlySpan<byte> source, out BatchHeader header)
     {
         header = default;
-        if (from.Length < Bytes || BinaryPrimitives.ReadUInt32LittleEndian(from) != Magic) { return false; }
-        if (Crc32C.Compute(from[..72]) != BinaryPrimitives.ReadUInt32LittleEndian(from[72..])) { return false; }
-        ulong sequence = BinaryPrimitives.ReadUInt64LittleEndian(from[16..]);
+        if (source.Length < Bytes || BinaryPrimitives.ReadUInt32LittleEndian(source) != Magic) { return false; }
+        if (Crc32C.Compute(source[..72]) != BinaryPrimitives.ReadUInt32LittleEndian(source[72..])) { return false; }
+        ulong sequence = BinaryPrimitives.ReadUInt64LittleEndian(source[16..]);
         header = new BatchHeader
         {
-            Version = BinaryPrimitives.ReadUInt16LittleEndian(from[4..]),
-            Flags = (BatchFlags)BinaryPrimitives.ReadUInt16LittleEndian(from[6..]),
-            LogId = BinaryPrimitives.ReadUInt64LittleEndian(from[8..]),
-            Position = new(sequence, BinaryPrimitives.ReadUInt32LittleEndian(from[52..])),
-            Previous = new(BinaryPrimitives.ReadUInt64LittleEndian(from[24..]), BinaryPrimitives.ReadUInt32LittleEndian(from[56..])),
-            Synced = new(BinaryPrimitives.ReadUInt64LittleEndian(from[32..]), BinaryPrimitives.ReadUInt32LittleEndian(from[60..])),
-            FirstLive = BinaryPrimitives.ReadUInt64LittleEndian(from[40..]),
-            SegmentBytes = BinaryPrimitives.ReadUInt32LittleEndian(from[48..]),
-            BodyBytes = BinaryPrimitives.ReadUInt32LittleEndian(from[64..]),
-            BodyCrc = BinaryPrimitives.ReadUInt32LittleEndian(from[68..]),
+            Version = BinaryPrimitives.ReadUInt16LittleEndian(source[4..]),
+            Flags = (BatchFlags)BinaryPrimitives.ReadUInt16LittleEndian(source[6..]),
+            LogId = BinaryPrimitives.ReadUInt64LittleEndian(source[8..]),
+            Position = new(sequence, BinaryPrimitives.ReadUInt32LittleEndian(source[52..])),
+            PreviousEnd = new(BinaryPrimitives.ReadUInt64LittleEndian(source[24..]), BinaryPrimitives.ReadUInt32LittleEndian(source[56..])),
+            Synced = new(BinaryPrimitives.ReadUInt64LittleEndian(source[32..]), BinaryPrimitives.ReadUInt32LittleEndian(source[60..])),
+            FirstLiveSegment = BinaryPrimitives.ReadUInt64LittleEndian(source[40..]),
+            SegmentBytes = BinaryPrimitives.ReadUInt32LittleEndian(source[48..]),
+            BodyBytes = BinaryPrimitives.ReadUInt32LittleEndian(source[64..]),
+            BodyCrc = BinaryPrimitives.ReadUInt32LittleEndian(source[68..]),
         };
         return true;
     }
 
-    public void WriteTo(Span<byte> to)
+    public void WriteTo(Span<byte> destination)
     {
-        BinaryPrimitives.WriteUInt32LittleEndian(to, Magic);
-        BinaryPrimitives.WriteUInt16LittleEndian(to[4..], Version);
-        BinaryPrimitives.WriteUInt16LittleEndian(to[6..], (ushort)Flags);
-        BinaryPrimitives.WriteUInt64LittleEndian(to[8..], LogId);
-        BinaryPrimitives.WriteUInt64LittleEndian(to[16..], Position.Sequence);
-        BinaryPrimitives.WriteUInt64LittleEndian(to[24..], Previous.Sequence);
-        BinaryPrimitives.WriteUInt64LittleEndian(to[32..], Synced.Sequence);
-        BinaryPrimitives.WriteUInt64LittleEndian(to[40..], FirstLive);
-        BinaryPrimitives.WriteUInt32LittleEndian(to[48..], SegmentBytes);
-        BinaryPrimitives.WriteUInt32LittleEndian(to[52..], Position.Offset);
-        BinaryPrimitives.WriteUInt32LittleEndian(to[56..], Previous.Offset);
-        BinaryPrimitives.WriteUInt32LittleEndian(to[60..], Synced.Offset);
-        BinaryPrimitives.WriteUInt32LittleEndian(to[64..], BodyBytes);
-        BinaryPrimitives.WriteUInt32LittleEndian(to[68..], BodyCrc);
-        BinaryPrimitives.WriteUInt32LittleEndian(to[72..], Crc32C.Compute(to[..72]));
+        BinaryPrimitives.WriteUInt32LittleEndian(destination, Magic);
+        BinaryPrimitives.WriteUInt16LittleEndian(destination[4..], Version);
+        BinaryPrimitives.WriteUInt16LittleEndian(destination[6..], (ushort)Flags);
+        BinaryPrimitives.WriteUInt64LittleEndian(destination[8..], LogId);
+        BinaryPrimitives.WriteUInt64LittleEndian(destination[16..], Position.Sequence);
+        BinaryPrimitives.WriteUInt64LittleEndian(destination[24..], PreviousEnd.Sequence);
+        BinaryPrimitives.WriteUInt64LittleEndian(destination[32..], Synced.Sequence);
+        BinaryPrimitives.WriteUInt64LittleEndian(destination[40..], FirstLiveSegment);
+        BinaryPrimitives.WriteUInt32LittleEndian(destination[48..], SegmentBytes);
+        BinaryPrimitives.WriteUInt32LittleEndian(destination[52..], Position.Offset);
+        BinaryPrimitives.WriteUInt32LittleEndian(destination[56..], PreviousEnd.Offset);
+        BinaryPrimitives.WriteUInt32LittleEndian(destination[60..], Synced.Offset);
+        BinaryPrimitives.WriteUInt32LittleEndian(destination[64..], BodyBytes);
+        BinaryPrimitives.WriteUInt32LittleEndian(destination[68..], BodyCrc);
+        BinaryPrimitives.WriteUInt32LittleEndian(destination[72..], Crc32C.Compute(destination[..72]));
     }
 }

@@ -18,32 +18,32 @@ internal sealed class LogRecovery
     private readonly string _directory;
     private readonly List<SegmentScan> _scans = [];
     private readonly SortedDictionary<ShardId, ReplayedEntries> _entries = [];
-    private readonly WalState _whole = new(); // The state after all records, including unsynced ones.
-    private List<(SegmentScan Scan, uint End)> _links = []; // All segments of the log, oldest first.
+    private readonly WalState _fullState = new(); // The state after all records, including unsynced ones.
+    private List<(SegmentScan Scan, uint End)> _linkedSegments = []; // All segments of the log, oldest first.
     private WalPosition _end;
 
     private LogRecovery(IFileSystem files, string directory) => (_files, _directory) = (files, directory);
 
     /// <summary>The segments up to <see cref="Synced"/>, oldest first.</summary>
-    public List<WalSegment> Chain { get; } = [];
+    public List<WalSegment> SyncedSegments { get; } = [];
 
     /// <summary>Files without a valid batch header, which may be reused at once.</summary>
-    public List<WalSegment> Blank { get; } = [];
+    public List<WalSegment> BlankSegments { get; } = [];
 
     /// <summary>
-    /// Files that hold nothing the log needs once the records in <see cref="Carried"/> have been rewritten and synced.
+    /// Files that hold nothing the log needs once the records in <see cref="UnsyncedRecords"/> have been rewritten and synced.
     /// </summary>
-    public List<WalSegment> Free { get; } = [];
+    public List<WalSegment> ObsoleteSegments { get; } = [];
 
     /// <summary>The state at <see cref="Synced"/>.</summary>
-    public WalState State { get; } = new();
+    public WalState SyncedState { get; } = new();
 
     /// <summary>
     /// The records after <see cref="Synced"/>. They are readable, but may exist only in the page cache: after a failed
     /// fsync a page stays readable, and no later fsync writes it (Rebello et al., ATC 2020). The log must write them
     /// again in a new location, because overwriting them could tear data that was durable after all.
     /// </summary>
-    public WalBatch Carried { get; } = new();
+    public WalBatch UnsyncedRecords { get; } = new();
 
     /// <summary>Everything before this is known to be durable.</summary>
     public WalPosition Synced { get; private set; }
@@ -52,7 +52,7 @@ internal sealed class LogRecovery
 
     public ulong HighestSequence { get; private set; }
 
-    public WalRecovery Found { get; private set; } = new([], 0);
+    public WalRecovery Result { get; private set; } = new([], 0);
 
     /// <summary>Where the last valid batch of the log ends.</summary>
     public WalPosition End => _end;
@@ -60,7 +60,7 @@ internal sealed class LogRecovery
     /// <summary>
     /// The segment that holds <see cref="Synced"/> and all later ones, even if they are not in the log.
     /// </summary>
-    public IEnumerable<SegmentScan> Tail => _scans.Where(scan => scan.Sequence >= Synced.Sequence);
+    public IEnumerable<SegmentScan> TailSegments => _scans.Where(scan => scan.Sequence >= Synced.Sequence);
 
     /// <param name="files">The file system.</param>
     /// <param name="directory">The log's own directory.</param>
@@ -70,17 +70,18 @@ internal sealed class LogRecovery
     {
         var recovery = new LogRecovery(files, directory);
         recovery.Scan();
-        recovery._links = recovery.FindChain();
+        recovery._linkedSegments = recovery.FindChain();
         if (isTailDurable) { recovery.Synced = recovery._end; }
-        foreach ((SegmentScan scan, uint end) in recovery._links) { recovery.Replay(scan, end); }
+        foreach ((SegmentScan scan, uint end) in recovery._linkedSegments) { recovery.Replay(scan, end); }
         foreach (SegmentScan scan in recovery._scans)
         {
-            if (recovery.Chain.Exists(segment => segment.Sequence == scan.Sequence)) { continue; }
-            List<WalSegment> rest = scan.First is null && scan.TornEnd == 0 ? recovery.Blank : recovery.Free;
-            rest.Add(new WalSegment(scan.Sequence, scan.Path, scan.Length));
+            if (recovery.SyncedSegments.Exists(segment => segment.Sequence == scan.Sequence)) { continue; }
+            List<WalSegment> destination =
+                scan.FirstHeader is null && scan.TornWriteEnd == 0 ? recovery.BlankSegments : recovery.ObsoleteSegments;
+            destination.Add(new WalSegment(scan.Sequence, scan.Path, scan.Length));
         }
 
-        recovery.Finish();
+        recovery.BuildResult();
         return recovery;
     }
 
@@ -89,8 +90,8 @@ internal sealed class LogRecovery
     /// </summary>
     public uint? EndOf(ulong sequence)
     {
-        int at = _links.FindIndex(link => link.Scan.Sequence == sequence);
-        return at < 0 ? null : _links[at].End;
+        int index = _linkedSegments.FindIndex(link => link.Scan.Sequence == sequence);
+        return index < 0 ? null : _linkedSegments[index].End;
     }
 
     private void Scan()
@@ -122,7 +123,7 @@ internal sealed class LogRecovery
             using var reader = new SegmentReader(_files, path, sequence);
             SegmentScan scan = SegmentScan.Run(reader, sequence, path, LogId);
             _scans.Add(scan);
-            Synced = WalPosition.Max(Synced, scan.Evidence);
+            Synced = WalPosition.Max(Synced, scan.MaxSynced);
         }
     }
 
@@ -151,56 +152,56 @@ internal sealed class LogRecovery
     {
         for (int i = _scans.Count - 1; i >= 0; i--)
         {
-            if (_scans[i].First is null) { continue; }
+            if (_scans[i].FirstHeader is null) { continue; }
             List<(SegmentScan Scan, uint End)> chain = [(_scans[i], _scans[i].End)];
-            if (!FollowLinks(chain)) { continue; }
+            if (!TryFollowLinks(chain)) { continue; }
             SegmentScan last = _scans[i];
-            if (Synced > last.EndPosition) { throw Damage(last.Path, last.End, last.Defect); }
+            if (Synced > last.EndPosition) { throw Corruption(last.Path, last.End, last.Defect); }
             _end = last.EndPosition;
             chain.Reverse();
             return chain;
         }
 
-        if (Synced > WalPosition.Zero) { throw Damage(_scans[0].Path, 0, "no segment begins with a whole batch"); }
+        if (Synced > WalPosition.Zero) { throw Corruption(_scans[0].Path, 0, "no segment begins with a whole batch"); }
         return [];
     }
 
     // Returns false if the chain links to unsynced data that was lost. Recovery then ignores these newer segments.
-    private bool FollowLinks(List<(SegmentScan Scan, uint End)> chain)
+    private bool TryFollowLinks(List<(SegmentScan Scan, uint End)> chain)
     {
-        ulong firstLive = chain[0].Scan.Last.FirstLive;
-        WalPosition link = chain[0].Scan.First!.Value.Previous;
+        ulong firstLive = chain[0].Scan.LastHeader.FirstLiveSegment;
+        WalPosition link = chain[0].Scan.FirstHeader!.Value.PreviousEnd;
         while (link.Sequence >= Math.Max(1, firstLive))
         {
-            SegmentScan? before = _scans.Find(scan => scan.Sequence == link.Sequence);
-            if (before?.First is null || before.End < link.Offset)
+            SegmentScan? previous = _scans.Find(scan => scan.Sequence == link.Sequence);
+            if (previous?.FirstHeader is null || previous.End < link.Offset)
             {
-                var hole = new WalPosition(link.Sequence, before?.End ?? 0);
-                if (Synced <= hole)
+                var gapStart = new WalPosition(link.Sequence, previous?.End ?? 0);
+                if (Synced <= gapStart)
                 {
-                    Probes.SegmentsUndone.Hit();
+                    Probes.OrphanSegmentsDropped.Hit();
                     return false;
                 }
 
-                string path = before?.Path ?? $"{_directory}/{SegmentReader.NameOf(link.Sequence)}";
-                throw Damage(path, hole.Offset, before?.Defect ?? "the file is missing");
+                string path = previous?.Path ?? $"{_directory}/{SegmentReader.FileNameOf(link.Sequence)}";
+                throw Corruption(path, gapStart.Offset, previous?.Defect ?? "the file is missing");
             }
 
-            chain.Add((before, link.Offset));
-            link = before.First!.Value.Previous;
+            chain.Add((previous, link.Offset));
+            link = previous.FirstHeader!.Value.PreviousEnd;
         }
 
         return true;
     }
 
-    private CorruptFileException Damage(string path, long offset, string defect) =>
+    private CorruptFileException Corruption(string path, long offset, string defect) =>
         new(path, offset, $"{defect}, but the log was synced up to {Synced}");
 
     private void Replay(SegmentScan scan, uint end)
     {
         var segment = new WalSegment(scan.Sequence, scan.Path, scan.Length) { End = end };
-        var whole = new WalSegment(scan.Sequence, scan.Path, scan.Length);
-        bool isOldest = scan == _links[0].Scan;
+        var scratchSegment = new WalSegment(scan.Sequence, scan.Path, scan.Length);
+        bool isOldest = scan == _linkedSegments[0].Scan;
         using var reader = new SegmentReader(_files, scan.Path, scan.Sequence);
         uint offset = 0;
         while (offset < end)
@@ -208,7 +209,7 @@ internal sealed class LogRecovery
             string? defect = reader.ReadRecords(offset, LogId, out BatchHeader header, out ReadOnlySpan<byte> body);
             if (defect is not null) { throw new CorruptFileException(scan.Path, offset, defect); }
             bool isDurable = header.Position < Synced;
-            bool isState = header.Flags.HasFlag(BatchFlags.Checkpoint);
+            bool isCheckpoint = header.Flags.HasFlag(BatchFlags.Checkpoint);
             while (!body.IsEmpty)
             {
                 defect = WalRecord.Read(body, out WalRecord record, out ReadOnlySpan<byte> payload);
@@ -219,17 +220,20 @@ internal sealed class LogRecovery
                 // rewrote.
                 if (record.Type == WalRecordType.Carried)
                 {
-                    isState = false;
+                    isCheckpoint = false;
                     continue;
                 }
 
-                _whole.Shard(record.Shard).Apply(record, whole);
+                _fullState.GetOrAddShard(record.Shard).Apply(record, scratchSegment);
                 EntriesOf(record.Shard).Apply(record, payload);
 
                 // The checkpoint that starts each segment repeats the preceding state of all shards, so only the oldest
                 // one is needed.
-                if (isDurable || (isState && isOldest)) { State.Shard(record.Shard).Apply(record, segment); }
-                else if (!isState) { Carried.Add(record, payload); }
+                if (isDurable || (isCheckpoint && isOldest))
+                {
+                    SyncedState.GetOrAddShard(record.Shard).Apply(record, segment);
+                }
+                else if (!isCheckpoint) { UnsyncedRecords.Add(record, payload); }
             }
 
             isOldest = false;
@@ -243,7 +247,7 @@ internal sealed class LogRecovery
 
         if (segment.Sequence > Synced.Sequence) { return; }
         if (segment.Sequence == Synced.Sequence) { segment.End = Synced.Offset; }
-        Chain.Add(segment);
+        SyncedSegments.Add(segment);
     }
 
     private ReplayedEntries EntriesOf(ShardId shard)
@@ -252,13 +256,13 @@ internal sealed class LogRecovery
         return entries;
     }
 
-    private void Finish()
+    private void BuildResult()
     {
         ImmutableArray<RecoveredShard>.Builder shards = ImmutableArray.CreateBuilder<RecoveredShard>();
-        foreach (WalShard shard in _whole.Shards)
+        foreach (WalShard shard in _fullState.Shards)
         {
-            if (!shard.IsKnown) { continue; }
-            ImmutableArray<LogEntry> entries = EntriesOf(shard.Id).After(shard.Released.Index, shard.LastIndex, out ulong missing);
+            if (!shard.HasState) { continue; }
+            ImmutableArray<LogEntry> entries = EntriesOf(shard.Id).EntriesAfter(shard.Released.Index, shard.LastIndex, out ulong missing);
             if (missing != 0)
             {
                 throw new CorruptFileException(_directory, 0, $"{shard.Id} lacks entry {missing} of {shard.LastIndex}");
@@ -267,22 +271,22 @@ internal sealed class LogRecovery
             shards.Add(new RecoveredShard(shard.Id, shard.HardState, shard.Released, entries, [.. shard.Tombstones]));
         }
 
-        long torn = 0;
+        long tornBytes = 0;
         foreach (SegmentScan scan in _scans)
         {
-            if (scan.Sequence > _end.Sequence) { torn += scan.TornEnd; }
-            else if (scan.Sequence == _end.Sequence) { torn += scan.TornEnd - scan.End; }
+            if (scan.Sequence > _end.Sequence) { tornBytes += scan.TornWriteEnd; }
+            else if (scan.Sequence == _end.Sequence) { tornBytes += scan.TornWriteEnd - scan.End; }
         }
 
-        if (torn > 0) { Probes.TornTail.Hit(); }
-        Found = new WalRecovery(shards.ToImmutable(), torn);
+        if (tornBytes > 0) { Probes.TornTail.Hit(); }
+        Result = new WalRecovery(shards.ToImmutable(), tornBytes);
     }
 }
 
 /// <summary>Collects the Raft entries of one shard during replay.</summary>
 internal sealed class ReplayedEntries
 {
-    private readonly List<LogEntry> _written = [];
+    private readonly List<LogEntry> _appended = [];
     private readonly SortedList<ulong, LogEntry> _copies = []; // Entries that were copied out of older segments.
 
     public void Apply(in WalRecord record, ReadOnlySpan<byte> payload)
@@ -290,21 +294,21 @@ internal sealed class ReplayedEntries
         switch (record.Type)
         {
             case WalRecordType.Entry:
-                DropFrom(record.Index);
-                _written.Add(Entry(record, payload));
+                TruncateFrom(record.Index);
+                _appended.Add(ToEntry(record, payload));
                 break;
             case WalRecordType.Copy:
-                _copies[record.Index.Value] = Entry(record, payload);
+                _copies[record.Index.Value] = ToEntry(record, payload);
                 break;
             case WalRecordType.Release:
                 // A release (log compaction) discards a prefix of the entries. The list has no gaps, so an entry's
                 // position follows from its index.
-                ulong released = _written.Count == 0 ? 0 : record.Index.Value + 1 - Math.Min(record.Index.Value + 1, _written[0].Index.Value);
-                _written.RemoveRange(0, (int)Math.Min((ulong)_written.Count, released));
+                ulong releasedCount = _appended.Count == 0 ? 0 : record.Index.Value + 1 - Math.Min(record.Index.Value + 1, _appended[0].Index.Value);
+                _appended.RemoveRange(0, (int)Math.Min((ulong)_appended.Count, releasedCount));
                 if (_copies.Count > 0 && _copies.Keys[^1] <= record.Index.Value) { _copies.Clear(); }
                 break;
             case WalRecordType.Reset or WalRecordType.Tombstone or WalRecordType.Forget:
-                _written.Clear();
+                _appended.Clear();
                 _copies.Clear();
                 break;
         }
@@ -314,14 +318,14 @@ internal sealed class ReplayedEntries
     /// <param name="released">Exclusive.</param>
     /// <param name="last">Inclusive.</param>
     /// <param name="missing">The index of the first missing entry, or 0.</param>
-    public ImmutableArray<LogEntry> After(LogIndex released, ulong last, out ulong missing)
+    public ImmutableArray<LogEntry> EntriesAfter(LogIndex released, ulong last, out ulong missing)
     {
         ImmutableArray<LogEntry>.Builder entries = ImmutableArray.CreateBuilder<LogEntry>();
-        int next = _written.FindIndex(entry => entry.Index > released);
+        int next = _appended.FindIndex(entry => entry.Index > released);
         missing = 0;
         for (ulong index = released.Value + 1; index <= last; index++)
         {
-            if (next >= 0 && next < _written.Count && _written[next].Index.Value == index) { entries.Add(_written[next++]); }
+            if (next >= 0 && next < _appended.Count && _appended[next].Index.Value == index) { entries.Add(_appended[next++]); }
             else if (_copies.TryGetValue(index, out LogEntry copy)) { entries.Add(copy); }
             else
             {
@@ -333,14 +337,14 @@ internal sealed class ReplayedEntries
         return entries.ToImmutable();
     }
 
-    private static LogEntry Entry(in WalRecord record, ReadOnlySpan<byte> payload) => new(
+    private static LogEntry ToEntry(in WalRecord record, ReadOnlySpan<byte> payload) => new(
         record.Index, record.Term, (EntryKind)record.Extra, payload.IsEmpty ? default : ByteArrays.Copy(payload));
 
-    private void DropFrom(LogIndex index)
+    private void TruncateFrom(LogIndex index)
     {
-        int keep = _written.Count;
-        while (keep > 0 && _written[keep - 1].Index >= index) { keep--; }
-        _written.RemoveRange(keep, _written.Count - keep);
+        int keep = _appended.Count;
+        while (keep > 0 && _appended[keep - 1].Index >= index) { keep--; }
+        _appended.RemoveRange(keep, _appended.Count - keep);
         while (_copies.Count > 0 && _copies.GetKeyAtIndex(_copies.Count - 1) >= index.Value) { _copies.RemoveAt(_copies.Count - 1); }
     }
 }

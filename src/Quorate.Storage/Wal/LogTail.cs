@@ -8,48 +8,49 @@ namespace Quorate.Storage.Wal;
 /// </summary>
 internal static class LogTail
 {
-    private const int ZeroBytes = 16 * 1024;
+    private const int ZeroChunkBytes = 16 * 1024;
 
     /// <summary>Makes the tail of the log durable in place, and erases the torn writes after it.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="directory">The log's own directory.</param>
-    /// <param name="found">The result of recovery, which may have read data from the page cache.</param>
+    /// <param name="recovered">The result of recovery, which may have read data from the page cache.</param>
     /// <returns>
     /// The same log, with no unsynced records to rewrite. Null if there is no log, or if part of it existed only in the
     /// page cache.
     /// </returns>
-    public static LogRecovery? SyncTailInPlace(IFileSystem files, string directory, LogRecovery found)
+    public static LogRecovery? SyncTailInPlace(IFileSystem files, string directory, LogRecovery recovered)
     {
-        if (found.End == WalPosition.Zero) { return null; }
-        foreach (SegmentScan segment in found.Tail.Where(segment => files.Exists(segment.Path)))
+        if (recovered.End == WalPosition.Zero) { return null; }
+        foreach (SegmentScan segment in recovered.TailSegments.Where(segment => files.Exists(segment.Path)))
         {
             DiskContent.SyncAndEvict(files, segment.Path);
         }
 
         LogRecovery durable = LogRecovery.Read(files, directory, isTailDurable: true);
-        if (durable.End != found.End) { return null; }
+        if (durable.End != recovered.End) { return null; }
 
         // Delete the segments after the end of the log. New batches could otherwise close the gap before them, and the
         // next recovery would accept their stale contents.
-        foreach (WalSegment dropped in durable.Free.FindAll(segment => segment.Sequence > durable.End.Sequence))
+        foreach (WalSegment dropped in durable.ObsoleteSegments.FindAll(
+            segment => segment.Sequence > durable.End.Sequence))
         {
             files.Delete(dropped.Path);
-            durable.Free.Remove(dropped);
+            durable.ObsoleteSegments.Remove(dropped);
         }
 
         files.SyncDirectory(directory);
-        EraseTornEnd(files, durable.Tail.First());
+        ZeroTornWrites(files, durable.TailSegments.First());
         return durable;
     }
 
-    private static void EraseTornEnd(IFileSystem files, SegmentScan last)
+    private static void ZeroTornWrites(IFileSystem files, SegmentScan last)
     {
-        if (last.TornEnd == last.End) { return; }
+        if (last.TornWriteEnd == last.End) { return; }
         using IFile file = files.Open(last.Path, OpenMode.ReadWrite);
-        byte[] zeros = new byte[ZeroBytes];
-        for (long offset = last.End; offset < last.TornEnd; offset += zeros.Length)
+        byte[] zeros = new byte[ZeroChunkBytes];
+        for (long offset = last.End; offset < last.TornWriteEnd; offset += zeros.Length)
         {
-            file.Write(offset, zeros.AsSpan(0, (int)Math.Min(zeros.Length, last.TornEnd - offset)));
+            file.Write(offset, zeros.AsSpan(0, (int)Math.Min(zeros.Length, last.TornWriteEnd - offset)));
         }
 
         file.Sync();

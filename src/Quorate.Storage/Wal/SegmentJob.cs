@@ -10,17 +10,17 @@ public sealed class SegmentJob
 {
     // Zeros are written in small pieces. A large write creates a large folio (a group of pages) in Linux's page cache,
     // and each later small write into that folio has to visit all its blocks.
-    private const int FillBytes = 16 * 1024;
+    private const int ZeroChunkBytes = 16 * 1024;
 
     private readonly IFileSystem _files;
-    private readonly bool _allocates;
+    private readonly bool _useFallocate;
     private readonly WalSegment[] _surplus;
     private volatile bool _isDone;
 
-    internal SegmentJob(IFileSystem files, WalSegment? created, bool allocates, WalSegment[] surplus) =>
-        (_files, Created, _allocates, _surplus) = (files, created, allocates, surplus);
+    internal SegmentJob(IFileSystem files, WalSegment? newSegment, bool useFallocate, WalSegment[] surplus) =>
+        (_files, NewSegment, _useFallocate, _surplus) = (files, newSegment, useFallocate, surplus);
 
-    internal WalSegment? Created { get; }
+    internal WalSegment? NewSegment { get; }
 
     internal bool IsDone => _isDone;
 
@@ -32,24 +32,24 @@ public sealed class SegmentJob
         try
         {
             foreach (WalSegment segment in _surplus) { _files.Delete(segment.Path); }
-            if (Created is not null) { Create(_files, Created.Path, Created.Length, _allocates); }
+            if (NewSegment is not null) { CreateFile(_files, NewSegment.Path, NewSegment.Length, _useFallocate); }
         }
-        catch (DiskException refusal)
+        catch (DiskException error)
         {
-            Failure = refusal;
+            Failure = error;
         }
 
         _isDone = true;
     }
 
     // Creates a file of this length, with fallocate if allowed and supported or else by writing zeros, and syncs it.
-    internal static void Create(IFileSystem files, string path, long length, bool allocates)
+    internal static void CreateFile(IFileSystem files, string path, long length, bool useFallocate)
     {
         if (files.Exists(path)) { files.Delete(path); }
         try
         {
             using IFile file = files.Open(path, OpenMode.Create);
-            if (!allocates || !file.TryAllocate(length)) { WriteZeros(file, length); }
+            if (!useFallocate || !file.TryAllocate(length)) { WriteZeros(file, length); }
             file.Sync();
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
@@ -62,7 +62,7 @@ public sealed class SegmentJob
 
     private static void WriteZeros(IFile file, long length)
     {
-        byte[] zeros = new byte[(int)Math.Min(length, FillBytes)];
+        byte[] zeros = new byte[(int)Math.Min(length, ZeroChunkBytes)];
         for (long offset = 0; offset < length; offset += zeros.Length)
         {
             file.Write(offset, zeros.AsSpan(0, (int)Math.Min(zeros.Length, length - offset)));

@@ -14,14 +14,14 @@ internal sealed class SegmentReader : IDisposable
     private readonly ulong _sequence;
     private readonly BatchCipher? _cipher;
     private byte[] _window = [];
-    private long _start;
-    private int _count;
+    private long _windowOffset;
+    private int _windowLength;
 
     public SegmentReader(IFileSystem files, string path, ulong sequence)
     {
         _file = files.Open(path, OpenMode.Read);
         _sequence = sequence;
-        _cipher = BatchCipher.For(files);
+        _cipher = BatchCipher.CreateIfEncrypted(files);
         Path = path;
         Length = _file.Length;
     }
@@ -43,9 +43,9 @@ internal sealed class SegmentReader : IDisposable
     public long Length { get; }
 
     /// <summary>A segment's file name.</summary>
-    public static string NameOf(ulong sequence) => sequence.ToString("x16", CultureInfo.InvariantCulture) + Suffix;
+    public static string FileNameOf(ulong sequence) => sequence.ToString("x16", CultureInfo.InvariantCulture) + Suffix;
 
-    /// <summary>True for the names that <see cref="NameOf"/> gives.</summary>
+    /// <summary>True for the names that <see cref="FileNameOf"/> gives.</summary>
     public static bool TryParseName(string name, out ulong sequence)
     {
         sequence = 0;
@@ -53,23 +53,23 @@ internal sealed class SegmentReader : IDisposable
             && name.EndsWith(Suffix, StringComparison.Ordinal)
             && ulong.TryParse(name.AsSpan(0, 16), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out sequence)
             && sequence > 0
-            && NameOf(sequence) == name;
+            && FileNameOf(sequence) == name;
     }
 
     /// <summary>Returns bytes of the file, or fewer at its end. The result is valid until the next call.</summary>
-    public ReadOnlySpan<byte> Bytes(long offset, int count)
+    public ReadOnlySpan<byte> ReadBytes(long offset, int count)
     {
         count = (int)Math.Clamp(Length - offset, 0, count);
-        if (offset < _start || offset + count > _start + _count)
+        if (offset < _windowOffset || offset + count > _windowOffset + _windowLength)
         {
-            int want = (int)Math.Min(Math.Max(WindowBytes, count), Length - offset);
-            if (_window.Length < want) { _window = ByteArrays.Allocate(want); }
-            _start = offset;
-            _count = _file.Read(offset, _window.AsSpan(0, want));
-            count = Math.Min(count, _count);
+            int readLength = (int)Math.Min(Math.Max(WindowBytes, count), Length - offset);
+            if (_window.Length < readLength) { _window = ByteArrays.Allocate(readLength); }
+            _windowOffset = offset;
+            _windowLength = _file.Read(offset, _window.AsSpan(0, readLength));
+            count = Math.Min(count, _windowLength);
         }
 
-        return _window.AsSpan((int)(offset - _start), count);
+        return _window.AsSpan((int)(offset - _windowOffset), count);
     }
 
     /// <summary>Reads a valid header that belongs at this offset of this segment. Its records may be damaged.</summary>
@@ -77,7 +77,7 @@ internal sealed class SegmentReader : IDisposable
     /// <param name="logId">The log it must belong to; null if that is not known yet.</param>
     /// <param name="header">The header.</param>
     public bool TryReadHeader(long offset, ulong? logId, out BatchHeader header) =>
-        BatchHeader.TryRead(Bytes(offset, BatchHeader.Bytes), out header)
+        BatchHeader.TryRead(ReadBytes(offset, BatchHeader.Bytes), out header)
             && header.Position == new WalPosition(_sequence, (uint)offset)
             && (logId is null || header.LogId == logId);
 
@@ -94,7 +94,7 @@ internal sealed class SegmentReader : IDisposable
             return $"a batch of {header.BodyBytes} bytes runs past the end of the segment";
         }
 
-        body = Bytes(offset + BatchHeader.Bytes, (int)header.BodyBytes);
+        body = ReadBytes(offset + BatchHeader.Bytes, (int)header.BodyBytes);
         if (body.Length < header.BodyBytes || Crc32C.Compute(body) != header.BodyCrc)
         {
             return "a batch's checksum does not match";

@@ -21,10 +21,10 @@ internal sealed class SegmentScan
     public long Length { get; }
 
     /// <summary>The header of the first batch, or null if that batch is invalid.</summary>
-    public BatchHeader? First { get; private set; }
+    public BatchHeader? FirstHeader { get; private set; }
 
     /// <summary>Header of the last batch before <see cref="End"/>.</summary>
-    public BatchHeader Last { get; private set; }
+    public BatchHeader LastHeader { get; private set; }
 
     /// <summary>The end of the prefix of valid batches.</summary>
     public uint End { get; private set; }
@@ -36,24 +36,24 @@ internal sealed class SegmentScan
     /// The highest synced position in any header of this file, including those after <see cref="End"/>. A header counts
     /// even if its records are damaged, because it has its own checksum.
     /// </summary>
-    public WalPosition Evidence { get; private set; }
+    public WalPosition MaxSynced { get; private set; }
 
     /// <summary>
     /// The end of the last batch with a valid header after <see cref="End"/>, or else <see cref="End"/>.
     /// </summary>
-    public long TornEnd { get; private set; }
+    public long TornWriteEnd { get; private set; }
 
     public WalPosition EndPosition => new(Sequence, End);
 
     public static SegmentScan Run(SegmentReader reader, ulong sequence, string path, ulong? logId)
     {
         var scan = new SegmentScan(sequence, path, reader.Length);
-        scan.ReadWhole(reader, logId);
-        scan.ReadBeyond(reader, logId);
+        scan.ScanValidPrefix(reader, logId);
+        scan.ScanRemainingHeaders(reader, logId);
         return scan;
     }
 
-    private void ReadWhole(SegmentReader reader, ulong? logId)
+    private void ScanValidPrefix(SegmentReader reader, ulong? logId)
     {
         long offset = 0;
         while (true)
@@ -65,24 +65,24 @@ internal sealed class SegmentScan
                 break;
             }
 
-            First ??= header;
-            Last = header;
-            Evidence = WalPosition.Max(Evidence, header.Synced);
+            FirstHeader ??= header;
+            LastHeader = header;
+            MaxSynced = WalPosition.Max(MaxSynced, header.Synced);
             offset = Math.Min(header.End, reader.Length);
         }
 
         End = (uint)offset;
-        TornEnd = offset;
+        TornWriteEnd = offset;
     }
 
-    private void ReadBeyond(SegmentReader reader, ulong? logId)
+    private void ScanRemainingHeaders(SegmentReader reader, ulong? logId)
     {
         for (long offset = End; offset + BatchHeader.Bytes <= reader.Length; offset += BatchHeader.SectorBytes)
         {
             if (reader.TryReadHeader(offset, logId, out BatchHeader header))
             {
-                Evidence = WalPosition.Max(Evidence, header.Synced);
-                TornEnd = Math.Max(TornEnd, Math.Min(header.End, reader.Length));
+                MaxSynced = WalPosition.Max(MaxSynced, header.Synced);
+                TornWriteEnd = Math.Max(TornWriteEnd, Math.Min(header.End, reader.Length));
             }
         }
     }

@@ -12,13 +12,13 @@ namespace Quorate.Storage.Wal;
 public sealed class WalBatch
 {
     // Clear frees a buffer that has grown beyond this size.
-    private const int KeepBytes = 8 * 1024 * 1024;
+    private const int MaxRetainedBytes = 8 * 1024 * 1024;
 
     // Each record is covered by its own checksum and by the batch's. Below this size, reading it twice is cheaper than
     // deriving one checksum from the other.
-    private const int MinCombinedBytes = 4096;
+    private const int MinCrcCombineBytes = 4096;
 
-    private ByteWriter _bytes = new(4096);
+    private ByteWriter _buffer = new(4096);
     private WalRecord[] _records = new WalRecord[16];
     private int _count;
 
@@ -29,14 +29,14 @@ public sealed class WalBatch
     public bool IsEmpty => _count == 0;
 
     /// <summary>The encoded size of the records.</summary>
-    public int Bytes => _bytes.Length - BatchHeader.Bytes;
+    public int Bytes => _buffer.Length - BatchHeader.Bytes;
 
     /// <summary>The size of the buffer, which is retained for reuse.</summary>
-    public int Capacity => _bytes.Capacity;
+    public int Capacity => _buffer.Capacity;
 
     internal ReadOnlySpan<WalRecord> Records => _records.AsSpan(0, _count);
 
-    internal ReadOnlySpan<byte> Body => _bytes.Written[BatchHeader.Bytes..];
+    internal ReadOnlySpan<byte> Body => _buffer.Written[BatchHeader.Bytes..];
 
     /// <summary>Adds an entry. It replaces the shard's existing entries from its index on.</summary>
     public void AddEntry(ShardId shard, in LogEntry entry) =>
@@ -76,57 +76,58 @@ public sealed class WalBatch
     /// <summary>Empties it for reuse.</summary>
     public void Clear()
     {
-        if (_bytes.Length > KeepBytes) { _bytes = new ByteWriter(4096); }
-        _bytes.Clear();
-        _bytes.Reserve(BatchHeader.Bytes);
+        if (_buffer.Length > MaxRetainedBytes) { _buffer = new ByteWriter(4096); }
+        _buffer.Clear();
+        _buffer.Reserve(BatchHeader.Bytes);
         _count = 0;
     }
 
     internal void Add(in WalRecord record, ReadOnlySpan<byte> payload = default)
     {
         if (_count == _records.Length) { Array.Resize(ref _records, 2 * _count); }
-        _records[_count++] = record.WriteTo(_bytes, payload);
+        _records[_count++] = record.WriteTo(_buffer, payload);
     }
 
     /// <summary>Appends all records of another batch.</summary>
     internal void AddAll(WalBatch other)
     {
-        _bytes.Raw(other._bytes.Written[BatchHeader.Bytes..]);
+        _buffer.Raw(other._buffer.Written[BatchHeader.Bytes..]);
         if (_records.Length < _count + other._count) { Array.Resize(ref _records, 2 * (_count + other._count)); }
         other.Records.CopyTo(_records.AsSpan(_count));
         _count += other._count;
     }
 
     /// <summary>Fills in the checksum of each record, and returns that of all records.</summary>
-    internal uint SealRecords()
+    internal uint WriteChecksums()
     {
         int offset = BatchHeader.Bytes;
-        int covered = offset;
+        int checksummedEnd = offset;
         uint crc = 0;
         foreach (ref readonly WalRecord record in Records)
         {
-            Span<byte> bytes = _bytes.Patch(offset, record.Bytes);
-            if (bytes.Length < MinCombinedBytes) { WalRecord.Seal(bytes); }
+            Span<byte> bytes = _buffer.Patch(offset, record.Bytes);
+            if (bytes.Length < MinCrcCombineBytes) { WalRecord.WriteChecksum(bytes); }
             else
             {
-                crc = WalRecord.SealAndAppend(Crc32C.Append(crc, _bytes.Written[covered..offset]), bytes);
-                covered = offset + bytes.Length;
+                crc = WalRecord.WriteChecksumAndExtendCrc(
+                    Crc32C.Append(crc, _buffer.Written[checksummedEnd..offset]), bytes);
+                checksummedEnd = offset + bytes.Length;
             }
 
             offset += record.Bytes;
         }
 
-        return Crc32C.Append(crc, _bytes.Written[covered..]);
+        return Crc32C.Append(crc, _buffer.Written[checksummedEnd..]);
     }
 
     /// <summary>Returns the header, the records and the padding, ready for a single write.</summary>
-    internal ReadOnlySpan<byte> Seal(in BatchHeader header, int paddedBytes)
+    internal ReadOnlySpan<byte> Encode(in BatchHeader header, int paddedBytes)
     {
-        header.WriteTo(_bytes.Patch(0, BatchHeader.Bytes));
-        int length = _bytes.Length;
-        _bytes.Reserve(paddedBytes - length).Clear();
-        ReadOnlySpan<byte> sealedBytes = _bytes.Written;
-        _bytes.Truncate(length);
-        return sealedBytes;
+        header.WriteTo(_buffer.Patch(0, BatchHeader.Bytes));
+        int length = _buffer.Length;
+        _buffer.Reserve(paddedBytes - length).Clear();
+        ReadOnlySpan<byte> encoded = _buffer.Written;
+        _buffer.Truncate(length);
+        return encoded;
     }
 }

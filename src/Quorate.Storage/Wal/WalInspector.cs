@@ -77,56 +77,61 @@ public static class WalInspector
             uint? end = log?.EndOf(sequence);
             string role = log is null ? "unknown" : end is null ? "free" : "log";
             yield return new WalSegmentItem(reader.Path, sequence, reader.Length, role);
-            foreach (WalBatchItem batch in Batches(reader, end)) { yield return batch; }
+            foreach (WalBatchItem batch in ListBatches(reader, end)) { yield return batch; }
         }
 
-        WalRecovery found = log?.Found ?? new WalRecovery([], 0);
+        WalRecovery recovered = log?.Result ?? new WalRecovery([], 0);
         yield return new WalVerdictItem(
-            defect, found.TornBytes, found.Shards.Length, found.Shards.Sum(shard => (long)shard.Entries.Length));
+            defect, recovered.TornBytes, recovered.Shards.Length,
+            recovered.Shards.Sum(shard => (long)shard.Entries.Length));
     }
 
-    private static IEnumerable<WalBatchItem> Batches(SegmentReader reader, long? end)
+    private static IEnumerable<WalBatchItem> ListBatches(SegmentReader reader, long? end)
     {
-        bool reachable = true;
+        bool isReachable = true;
         for (long offset = 0; offset + BatchHeader.Bytes <= reader.Length;)
         {
-            bool whole = reader.ReadRecords(offset, null, out BatchHeader header, out _) is null;
-            reachable &= whole && (end is null || offset < end);
-            if (whole || reader.TryReadHeader(offset, null, out header))
+            bool isIntact = reader.ReadRecords(offset, null, out BatchHeader header, out _) is null;
+            isReachable &= isIntact && (end is null || offset < end);
+            if (isIntact || reader.TryReadHeader(offset, null, out header))
             {
-                yield return Batch(reader, header, whole, reachable);
+                yield return DescribeBatch(reader, header, isIntact, isReachable);
             }
 
-            offset = whole ? header.End : offset + BatchHeader.SectorBytes;
+            offset = isIntact ? header.End : offset + BatchHeader.SectorBytes;
         }
     }
 
-    private static WalBatchItem Batch(SegmentReader reader, in BatchHeader header, bool whole, bool reachable)
+    private static WalBatchItem DescribeBatch(
+        SegmentReader reader, in BatchHeader header, bool isIntact, bool isReachable)
     {
         string kind = header.Flags.HasFlag(BatchFlags.Checkpoint) ? "checkpoint"
             : header.Flags.HasFlag(BatchFlags.CleanStop) ? "clean stop" : "records";
         return new WalBatchItem(
-            reader.Path, header.Position.Offset, BatchHeader.Padded(header.BodyBytes), kind, header.Synced, header.FirstLive,
-            whole, reachable, Records(reader, header));
+            reader.Path, header.Position.Offset, BatchHeader.PaddedSize(header.BodyBytes), kind, header.Synced, header.FirstLiveSegment,
+            isIntact, isReachable, Records(reader, header));
     }
 
     private static ImmutableArray<WalRecordItem> Records(SegmentReader reader, in BatchHeader header)
     {
         ImmutableArray<WalRecordItem>.Builder records = ImmutableArray.CreateBuilder<WalRecordItem>();
         long offset = header.Position.Offset + reader.RecordsOffset;
-        ReadOnlySpan<byte> rest;
-        if (!reader.IsEncrypted) { rest = reader.Bytes(offset, (int)Math.Min(header.BodyBytes, int.MaxValue)); }
-        else if (reader.ReadRecords(header.Position.Offset, null, out _, out rest) is not null) { return []; }
-
-        while (!rest.IsEmpty)
+        ReadOnlySpan<byte> remaining;
+        if (!reader.IsEncrypted)
         {
-            string? defect = WalRecord.Read(rest, out WalRecord record, out ReadOnlySpan<byte> payload);
-            int bytes = defect is null ? record.Bytes : Math.Min(rest.Length, WalRecord.ClaimedBytes(rest));
+            remaining = reader.ReadBytes(offset, (int)Math.Min(header.BodyBytes, int.MaxValue));
+        }
+        else if (reader.ReadRecords(header.Position.Offset, null, out _, out remaining) is not null) { return []; }
+
+        while (!remaining.IsEmpty)
+        {
+            string? defect = WalRecord.Read(remaining, out WalRecord record, out ReadOnlySpan<byte> payload);
+            int bytes = defect is null ? record.Bytes : Math.Min(remaining.Length, WalRecord.ClaimedBytes(remaining));
             records.Add(new WalRecordItem(
                 offset, bytes, defect is null ? record.Type : null, record.Shard.Value, record.Index.Value, record.Term.Value,
                 record.Extra, payload.Length, defect));
             offset += bytes;
-            rest = rest[bytes..];
+            remaining = remaining[bytes..];
         }
 
         return records.ToImmutable();

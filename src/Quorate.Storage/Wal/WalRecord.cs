@@ -78,11 +78,11 @@ internal readonly record struct WalRecord(
     }
 
     /// <summary>Fills in the checksum, which <see cref="WriteTo"/> leaves to the thread that writes the log.</summary>
-    public static void Seal(Span<byte> record) =>
+    public static void WriteChecksum(Span<byte> record) =>
         BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Checksum(record));
 
-    /// <summary>As <see cref="Seal"/>, and extends its batch's checksum over the record in the same pass.</summary>
-    public static uint SealAndAppend(uint batchCrc, Span<byte> record)
+    /// <summary>As <see cref="WriteChecksum"/>, and extends its batch's checksum over the record in the same pass.</summary>
+    public static uint WriteChecksumAndExtendCrc(uint batchCrc, Span<byte> record)
     {
         ReadOnlySpan<byte> body = record[PrefixBytes..];
         uint bodyCrc = Crc32C.Compute(body);
@@ -93,20 +93,24 @@ internal readonly record struct WalRecord(
 
     /// <summary>Reads the record at the start of these bytes.</summary>
     /// <returns>A description of the defect, or null if the record is valid.</returns>
-    public static string? Read(ReadOnlySpan<byte> from, out WalRecord record, out ReadOnlySpan<byte> payload)
+    public static string? Read(ReadOnlySpan<byte> source, out WalRecord record, out ReadOnlySpan<byte> payload)
     {
         record = default;
         payload = default;
-        if (from.Length < PrefixBytes) { return "a record is cut short"; }
-        uint length = BinaryPrimitives.ReadUInt32LittleEndian(from);
-        if (length > (uint)(from.Length - PrefixBytes)) { return $"a record's length of {length} runs past its batch"; }
-        from = from[..(PrefixBytes + (int)length)];
-        if (BinaryPrimitives.ReadUInt32LittleEndian(from[4..]) != Checksum(from))
+        if (source.Length < PrefixBytes) { return "a record is cut short"; }
+        uint length = BinaryPrimitives.ReadUInt32LittleEndian(source);
+        if (length > (uint)(source.Length - PrefixBytes))
+        {
+            return $"a record's length of {length} runs past its batch";
+        }
+
+        source = source[..(PrefixBytes + (int)length)];
+        if (BinaryPrimitives.ReadUInt32LittleEndian(source[4..]) != Checksum(source))
         {
             return "a record's checksum does not match";
         }
 
-        var reader = new ByteReader(from[PrefixBytes..]);
+        var reader = new ByteReader(source[PrefixBytes..]);
         var type = (WalRecordType)reader.U8();
         var shard = new ShardId(reader.VarUInt());
         var index = new LogIndex(reader.VarUInt());
@@ -114,15 +118,15 @@ internal readonly record struct WalRecord(
         ulong extra = reader.VarUInt();
         if (reader.Failed) { return "a record is malformed"; }
         if (type is < WalRecordType.Entry or > WalRecordType.Forget) { return $"a record has the unknown type {type}"; }
-        record = new WalRecord(type, shard, index, term, extra, from.Length);
+        record = new WalRecord(type, shard, index, term, extra, source.Length);
         payload = reader.Raw(reader.Remaining);
         return null;
     }
 
     /// <summary>Returns the size that a damaged record's length field claims, which may exceed the batch.</summary>
-    public static int ClaimedBytes(ReadOnlySpan<byte> from) => from.Length < PrefixBytes
-        ? from.Length
-        : (int)Math.Min(int.MaxValue, PrefixBytes + (long)BinaryPrimitives.ReadUInt32LittleEndian(from));
+    public static int ClaimedBytes(ReadOnlySpan<byte> source) => source.Length < PrefixBytes
+        ? source.Length
+        : (int)Math.Min(int.MaxValue, PrefixBytes + (long)BinaryPrimitives.ReadUInt32LittleEndian(source));
 
     private static uint Checksum(ReadOnlySpan<byte> record) =>
         Crc32C.Append(Crc32C.Compute(record[..4]), record[PrefixBytes..]);

@@ -16,12 +16,12 @@ internal sealed class WalSegment(ulong sequence, string path, long length)
     public uint End { get; set; }
 
     /// <summary>The number of <see cref="EntryRun"/>s in this segment. At 0 it holds no live entry.</summary>
-    public int NeededRuns { get; set; }
+    public int LiveRunCount { get; set; }
 
     /// <summary>
-    /// True if this process has written all of it, so that each <see cref="EntryRun.Batches"/> is complete.
+    /// True if this process has written all of it, so that each <see cref="EntryRun.BatchOffsets"/> is complete.
     /// </summary>
-    public bool IsIndexed { get; init; }
+    public bool HasBatchOffsets { get; init; }
 }
 
 /// <summary>
@@ -36,20 +36,20 @@ internal sealed class EntryRun(WalSegment segment, ulong first, ulong last, long
 
     public ulong Last { get; private set; } = last;
 
-    /// <summary>The total size of their records. It is an estimate after <see cref="Cut"/>.</summary>
+    /// <summary>The total size of their records. It is an estimate after <see cref="Trim"/>.</summary>
     public long Bytes { get; private set; } = bytes;
 
-    /// <summary>The offsets of the batches that hold them, if <see cref="WalSegment.IsIndexed"/>.</summary>
-    public List<uint> Batches { get; } = segment.IsIndexed ? [segment.End] : [];
+    /// <summary>The offsets of the batches that hold them, if <see cref="WalSegment.HasBatchOffsets"/>.</summary>
+    public List<uint> BatchOffsets { get; } = segment.HasBatchOffsets ? [segment.End] : [];
 
     public void Append(int recordBytes)
     {
         Last++;
         Bytes += recordBytes;
-        if (Segment.IsIndexed && Batches[^1] != Segment.End) { Batches.Add(Segment.End); }
+        if (Segment.HasBatchOffsets && BatchOffsets[^1] != Segment.End) { BatchOffsets.Add(Segment.End); }
     }
 
-    public void Cut(ulong first, ulong last)
+    public void Trim(ulong first, ulong last)
     {
         Invariant.Holds(First <= first && first <= last && last <= Last, $"{first}..{last} of {First}..{Last}");
         Bytes = (long)((UInt128)Bytes * (last - first + 1) / (Last - First + 1));
@@ -81,14 +81,14 @@ internal sealed class WalShard(ShardId id)
     public List<EntryRun> Runs { get; } = [];
 
     /// <summary>True if the log holds any state of this shard.</summary>
-    public bool IsKnown => Tombstones.Count > 0 || HardState != default || Released != LogPosition.Zero || Runs.Count > 0;
+    public bool HasState => Tombstones.Count > 0 || HardState != default || Released != LogPosition.Zero || Runs.Count > 0;
 
     public void Apply(in WalRecord record, WalSegment segment)
     {
         switch (record.Type)
         {
             case WalRecordType.Entry: Append(record.Index.Value, record.Bytes, segment); break;
-            case WalRecordType.Copy: PlaceCopy(record.Index.Value, record.Bytes, segment); break;
+            case WalRecordType.Copy: ApplyCopy(record.Index.Value, record.Bytes, segment); break;
             case WalRecordType.HardState: HardState = record.HardState; break;
             case WalRecordType.Release: Release(record.Position); break;
             case WalRecordType.Reset: Reset(record.Position); break;
@@ -108,49 +108,49 @@ internal sealed class WalShard(ShardId id)
     }
 
     /// <summary>Returns the run that holds an entry, or null if the entry is not live.</summary>
-    public EntryRun? RunOf(ulong index) => Runs.Find(run => run.First <= index && index <= run.Last);
+    public EntryRun? FindRun(ulong index) => Runs.Find(run => run.First <= index && index <= run.Last);
 
     private void Append(ulong index, int bytes, WalSegment segment)
     {
         while (Runs.Count > 0 && Runs[^1].Last >= index)
         {
             if (Runs[^1].First >= index) { RemoveRun(Runs.Count - 1); }
-            else { Runs[^1].Cut(Runs[^1].First, index - 1); }
+            else { Runs[^1].Trim(Runs[^1].First, index - 1); }
         }
 
         LastIndex = index;
-        AddAfter(Runs.Count - 1, index, bytes, segment);
+        AddToRunAfter(Runs.Count - 1, index, bytes, segment);
     }
 
-    private void PlaceCopy(ulong index, int bytes, WalSegment segment)
+    private void ApplyCopy(ulong index, int bytes, WalSegment segment)
     {
         if (index <= Released.Index.Value) { return; }
-        int at = Runs.FindLastIndex(run => run.First <= index);
-        if (at >= 0 && Runs[at].Last >= index)
+        int runIndex = Runs.FindLastIndex(run => run.First <= index);
+        if (runIndex >= 0 && Runs[runIndex].Last >= index)
         {
             // Entries are copied in index order, so a copy always removes the first entry of its old run.
-            EntryRun run = Runs[at];
+            EntryRun run = Runs[runIndex];
             if (run.Segment == segment) { return; }
             Invariant.Holds(run.First == index, $"copy of {index} out of a run from {run.First}");
-            if (run.Last == index) { RemoveRun(at); }
-            else { run.Cut(index + 1, run.Last); }
-            at--;
+            if (run.Last == index) { RemoveRun(runIndex); }
+            else { run.Trim(index + 1, run.Last); }
+            runIndex--;
         }
 
         LastIndex = Math.Max(LastIndex, index);
-        AddAfter(at, index, bytes, segment);
+        AddToRunAfter(runIndex, index, bytes, segment);
     }
 
-    private void AddAfter(int at, ulong index, int bytes, WalSegment segment)
+    private void AddToRunAfter(int runIndex, ulong index, int bytes, WalSegment segment)
     {
-        if (at >= 0 && Runs[at].Segment == segment && Runs[at].Last + 1 == index)
+        if (runIndex >= 0 && Runs[runIndex].Segment == segment && Runs[runIndex].Last + 1 == index)
         {
-            Runs[at].Append(bytes);
+            Runs[runIndex].Append(bytes);
             return;
         }
 
-        Runs.Insert(at + 1, new EntryRun(segment, index, index, bytes));
-        segment.NeededRuns++;
+        Runs.Insert(runIndex + 1, new EntryRun(segment, index, index, bytes));
+        segment.LiveRunCount++;
     }
 
     private void Release(LogPosition upTo)
@@ -161,7 +161,7 @@ internal sealed class WalShard(ShardId id)
         while (Runs.Count > 0 && Runs[0].First <= upTo.Index.Value)
         {
             if (Runs[0].Last <= upTo.Index.Value) { RemoveRun(0); }
-            else { Runs[0].Cut(upTo.Index.Value + 1, Runs[0].Last); }
+            else { Runs[0].Trim(upTo.Index.Value + 1, Runs[0].Last); }
         }
     }
 
@@ -172,12 +172,12 @@ internal sealed class WalShard(ShardId id)
         LastIndex = position.Index.Value;
     }
 
-    private void RemoveRun(int at)
+    private void RemoveRun(int runIndex)
     {
-        WalSegment segment = Runs[at].Segment;
-        Invariant.Holds(segment.NeededRuns > 0, $"{id}: segment {segment.Sequence} does not count its run");
-        segment.NeededRuns--;
-        Runs.RemoveAt(at);
+        WalSegment segment = Runs[runIndex].Segment;
+        Invariant.Holds(segment.LiveRunCount > 0, $"{id}: segment {segment.Sequence} does not count its run");
+        segment.LiveRunCount--;
+        Runs.RemoveAt(runIndex);
     }
 }
 
@@ -190,7 +190,7 @@ internal sealed class WalState
     /// <summary>Ordered by id.</summary>
     public IList<WalShard> Shards => _ordered.Values;
 
-    public WalShard Shard(ShardId id)
+    public WalShard GetOrAddShard(ShardId id)
     {
         if (!_byId.TryGetValue(id, out WalShard? shard))
         {
@@ -207,7 +207,7 @@ internal sealed class WalState
     {
         foreach (ref readonly WalRecord record in batch.Records)
         {
-            WalShard shard = Shard(record.Shard);
+            WalShard shard = GetOrAddShard(record.Shard);
             if (record.Type == WalRecordType.Entry)
             {
                 ulong index = record.Index.Value;
@@ -225,7 +225,7 @@ internal sealed class WalState
     /// </summary>
     public void Replay(WalBatch batch, WalSegment segment)
     {
-        foreach (ref readonly WalRecord record in batch.Records) { Shard(record.Shard).Apply(record, segment); }
+        foreach (ref readonly WalRecord record in batch.Records) { GetOrAddShard(record.Shard).Apply(record, segment); }
     }
 
     /// <summary>

@@ -13,22 +13,24 @@ public sealed partial class WriteAheadLog
     private const int BulkSyncBytes = 48 * 1024;
     private const int CopyWindowBytes = 16 * 1024; // The batches of a quiet shard lie far apart.
     private const string JobFileName = "next.tmp";
-    private const string OwnFileName = "short.tmp";
+    private const string InlineFileName = "short.tmp";
 
-    private int _firstInChain; // The index in _segments of the first needed segment. The next sync frees earlier ones.
-    private WalSegment? _next; // The preallocated next segment. Its name is durable, and it has no valid batch yet.
+    // The index in _segments of the first needed segment. The next sync frees earlier ones.
+    private int _firstLiveIndex;
+    // The preallocated next segment. Its name is durable, and it has no valid batch yet.
+    private WalSegment? _nextSegment;
     private SegmentJob? _job;
-    private long _lateBytes; // The length of the last segment that a job did not finish in time.
+    private long _lateSegmentBytes; // The length of the last segment that a job did not finish in time.
     private long _periodBytes; // Written since the last EndPeriod.
     private bool _isShrinking;
-    private bool _mayShorten; // TryShrink has not tried to switch to a short segment in this period.
-    private bool _copying;
+    private bool _maySwitchToShortSegment; // TryShrink has not tried to switch to a short segment in this period.
+    private bool _isCopying;
 
     // A severe case of _isLowOnSpace: the disk was full at opening, or even a short segment did not fit.
     private bool _isOutOfSpace;
 
     // Set when the disk has no room for a segment. Cleared when one of at least SegmentBytes / 4 fits.
-    private bool _isShortOfSpace;
+    private bool _isLowOnSpace;
 
     /// <summary>
     /// Runs a job on another thread, and calls <see cref="PrepareNext"/> on the log's thread afterwards. The job must
@@ -47,13 +49,14 @@ public sealed partial class WriteAheadLog
     /// </exception>
     public void PrepareNext()
     {
-        FailIfUnusable();
-        if (_isOutOfSpace) { ReleaseOldSegments(); }
+        ThrowIfUnusable();
+        if (_isOutOfSpace) { FreeOldSegments(); }
         try
         {
-            TakeJobResult();
+            CollectJobResult();
             if (_job is not null) { return; }
-            if (_next is null && (HasJobs ? SpareFor(minBytes: 0) : NextBytes) is { } length)
+            if (_nextSegment is null
+                && (UsesBackgroundJobs ? FindSpareLength(minBytes: 0) : NextSegmentBytes) is { } length)
             {
                 PrepareSegmentThatFits(length, minBytes: 0);
             }
@@ -71,9 +74,9 @@ public sealed partial class WriteAheadLog
         try
         {
             // Computed before RemoveSurplusSpares lowers DiskBytes, so that the segments of a busy log grow.
-            long nextBytes = _next is null ? NextBytes : 0;
-            DeleteAndPrepare(TakeSurplus(), nextBytes);
-            if (!HasJobs && _chain.Count - 1 >= _options.MaxSegmentsBehind) { CopyOldest(); }
+            long nextBytes = _nextSegment is null ? NextSegmentBytes : 0;
+            DeleteAndPrepare(RemoveSurplusSpares(), nextBytes);
+            if (!UsesBackgroundJobs && _segments.Count - 1 >= _options.MaxSegmentsBehind) { MaybeCopyOldest(); }
         }
         catch
         {
@@ -88,7 +91,8 @@ public sealed partial class WriteAheadLog
     /// </summary>
     public void EndPeriod()
     {
-        _isShrinking = _mayShorten = _periodBytes < Math.Min(_options.SegmentBytes / 8, _options.MinSegmentBytes)
+        _isShrinking = _maySwitchToShortSegment = _periodBytes < Math.Min(
+            _options.SegmentBytes / 8, _options.MinSegmentBytes)
             && DiskBytes > 4 * Math.Max(_options.MinSegmentBytes, _periodBytes);
         _periodBytes = 0;
     }
@@ -103,12 +107,13 @@ public sealed partial class WriteAheadLog
     /// <exception cref="CorruptFileException">An old segment is damaged. The log may not be used any more.</exception>
     public bool TryShrink()
     {
-        FailIfUnusable();
+        ThrowIfUnusable();
         try
         {
-            TakeJobResult();
+            CollectJobResult();
             if (_job is not null) { return false; }
-            return _isShrinking = _isShrinking && (TryDeleteSpares() || TryShorten() || TryReleaseOldest());
+            return _isShrinking =
+                _isShrinking && (TryDeleteSpares() || TrySwitchToShortSegment() || TryFreeOldestSegment());
         }
         catch
         {
@@ -119,23 +124,23 @@ public sealed partial class WriteAheadLog
 
     private bool TryDeleteSpares()
     {
-        if (_free.Count == 0) { return false; }
-        DeleteAndPrepare([.. _free]);
-        _free.Clear();
+        if (_spares.Count == 0) { return false; }
+        DeleteAndPrepare([.. _spares]);
+        _spares.Clear();
         return true;
     }
 
     // The new segment has room for copies of all live entries, so that every older segment can be freed.
-    private bool TryShorten()
+    private bool TrySwitchToShortSegment()
     {
-        if (!_mayShorten) { return false; }
-        (_mayShorten, _lateBytes) = (false, 0);
-        _own.Clear();
-        _state.AddCheckpointTo(_own);
+        if (!_maySwitchToShortSegment) { return false; }
+        (_maySwitchToShortSegment, _lateSegmentBytes) = (false, 0);
+        _controlBatch.Clear();
+        _state.AddCheckpointTo(_controlBatch);
         long live = _state.Shards.Sum(static shard => shard.Runs.Sum(static run => run.Bytes));
-        long length = Math.Max(_options.MinSegmentBytes, ((3 * (live + _own.Bytes)) + 8191) / 4096 * 4096);
+        long length = Math.Max(_options.MinSegmentBytes, ((3 * (live + _controlBatch.Bytes)) + 8191) / 4096 * 4096);
         if (length > _options.SegmentBytes || DiskBytes <= 4 * length) { return false; }
-        WalSegment? longer = _next;
+        WalSegment? previousNext = _nextSegment;
         try
         {
             PrepareSegment(length);
@@ -146,22 +151,23 @@ public sealed partial class WriteAheadLog
         }
 
         Probes.LogShrunk.Hit();
-        if (longer is not null) { _free.Add(longer); }
-        OpenNext(0);
-        Append(_own, BatchFlags.Checkpoint);
+        if (previousNext is not null) { _spares.Add(previousNext); }
+        SwitchToNextSegment(0);
+        Append(_controlBatch, BatchFlags.Checkpoint);
         SyncFiles();
         return true;
     }
 
-    private bool TryReleaseOldest()
+    private bool TryFreeOldestSegment()
     {
         // Segments that an earlier copy has emptied wait only for a sync.
-        if (_firstInChain == 0)
+        if (_firstLiveIndex == 0)
         {
-            WalSegment oldest = _chain[0];
-            bool isWorthIt = oldest != Current && oldest.NeededRuns > 0 && DiskBytes > 2 * Current.Length;
-            if (!isWorthIt || LiveBytesIn(oldest) > RoomIn(Current) / 2) { return false; }
-            CopyLive(oldest);
+            WalSegment oldest = _segments[0];
+            bool isWorthCopying =
+                oldest != CurrentSegment && oldest.LiveRunCount > 0 && DiskBytes > 2 * CurrentSegment.Length;
+            if (!isWorthCopying || LiveBytesIn(oldest) > FreeBytesIn(CurrentSegment) / 2) { return false; }
+            CopyLiveEntries(oldest);
         }
 
         SyncFiles();
@@ -170,60 +176,61 @@ public sealed partial class WriteAheadLog
 
     // True if segments are created and deleted in the background. On a full disk the log does that itself: the segments
     // are short then, and a deletion must free its space at once.
-    private bool HasJobs => StartJob is not null && !_isShortOfSpace;
+    private bool UsesBackgroundJobs => StartJob is not null && !_isLowOnSpace;
 
-    private bool Allocates => _bytesPerSync >= BulkSyncBytes;
+    private bool UsesFallocate => _bytesPerSync >= BulkSyncBytes;
 
     // As large as all existing segments together, up to SegmentBytes, so that a small log does not preallocate 128 MiB.
     private long NormalSegmentBytes =>
-        Math.Clamp(Math.Max(DiskBytes, 2 * _lateBytes), _options.MinSegmentBytes, _options.SegmentBytes);
+        Math.Clamp(Math.Max(DiskBytes, 2 * _lateSegmentBytes), _options.MinSegmentBytes, _options.SegmentBytes);
 
     // After the disk was full, the segments grow by doubling, so that the next one does not take all the room that was
     // freed.
-    private long NextBytes => _isShortOfSpace ? Math.Min(NormalSegmentBytes, 2 * Current.Length) : NormalSegmentBytes;
+    private long NextSegmentBytes =>
+        _isLowOnSpace ? Math.Min(NormalSegmentBytes, 2 * CurrentSegment.Length) : NormalSegmentBytes;
 
     // Room for the batch that marks a clean stop is kept in every segment, so that a clean stop never needs a new one.
-    private static long RoomIn(WalSegment segment) => segment.Length - segment.End - BatchHeader.Padded(0);
+    private static long FreeBytesIn(WalSegment segment) => segment.Length - segment.End - BatchHeader.PaddedSize(0);
 
-    private bool RotateFor(WalBatch batch)
+    private bool RotateIfFull(WalBatch batch)
     {
-        long bytes = BatchHeader.Padded(BodyBytesOf(batch));
-        if (bytes <= RoomIn(Current)) { return false; }
-        _own.Clear();
-        _state.AddCheckpointTo(_own);
-        OpenNext(bytes);
-        Append(_own, BatchFlags.Checkpoint);
+        long bytes = BatchHeader.PaddedSize(BodyBytesOf(batch));
+        if (bytes <= FreeBytesIn(CurrentSegment)) { return false; }
+        _controlBatch.Clear();
+        _state.AddCheckpointTo(_controlBatch);
+        SwitchToNextSegment(bytes);
+        Append(_controlBatch, BatchFlags.Checkpoint);
         return true;
     }
 
     // Makes the next segment current. It has room for the checkpoint in _controlBatch and this many more bytes.
-    private void OpenNext(long bytes)
+    private void SwitchToNextSegment(long bytes)
     {
-        long minBytes = BatchHeader.Padded(BodyBytesOf(_own)) + bytes + BatchHeader.Padded(0);
-        if (_next is not null && _next.Length < minBytes)
+        long minBytes = BatchHeader.PaddedSize(BodyBytesOf(_controlBatch)) + bytes + BatchHeader.PaddedSize(0);
+        if (_nextSegment is not null && _nextSegment.Length < minBytes)
         {
-            _free.Add(_next);
-            _next = null;
+            _spares.Add(_nextSegment);
+            _nextSegment = null;
         }
 
-        if (_next is null)
+        if (_nextSegment is null)
         {
             // If the background job has not finished the next segment, create a short one instead of waiting.
-            TakeJobResult();
-            _lateBytes = _job?.Created?.Length ?? _lateBytes;
-            long wanted = HasJobs ? SpareFor(minBytes) ?? _options.MinSegmentBytes : NextBytes;
+            CollectJobResult();
+            _lateSegmentBytes = _job?.NewSegment?.Length ?? _lateSegmentBytes;
+            long wanted = UsesBackgroundJobs ? FindSpareLength(minBytes) ?? _options.MinSegmentBytes : NextSegmentBytes;
             long length = Math.Max(wanted, (minBytes + 4095) / 4096 * 4096);
             Invariant.Holds(length <= int.MaxValue, $"a segment of {length} bytes");
             if (length > _options.SegmentBytes) { Probes.LargeSegment.Hit(); }
             PrepareSegmentThatFits(length, minBytes);
-            if (!HasJobs) { DeleteAndPrepare(TakeSurplus()); }
+            if (!UsesBackgroundJobs) { DeleteAndPrepare(RemoveSurplusSpares()); }
         }
 
-        if (_file is not null) { _unsynced.Add(_file); }
+        if (_file is not null) { _unsyncedFiles.Add(_file); }
         _file = null;
-        _file = _files.Open(_next!.Path, OpenMode.ReadWrite);
-        _chain.Add(_next);
-        _next = null;
+        _file = _files.Open(_nextSegment!.Path, OpenMode.ReadWrite);
+        _segments.Add(_nextSegment);
+        _nextSegment = null;
         PublishPaths();
     }
 
@@ -233,14 +240,14 @@ public sealed partial class WriteAheadLog
         try
         {
             PrepareSegment(wanted);
-            _isShortOfSpace &= wanted < _options.SegmentBytes / 4;
-            _isOutOfSpace &= _isShortOfSpace;
+            _isLowOnSpace &= wanted < _options.SegmentBytes / 4;
+            _isOutOfSpace &= _isLowOnSpace;
         }
         catch (DiskException e) when (e.Fault == DiskFault.Full)
         {
             bool wasOutOfSpace = _isOutOfSpace || _file is null;
-            (_isShortOfSpace, _isOutOfSpace) = (true, true);
-            long length = _free.Where(segment => segment.Length >= minBytes).Min(segment => (long?)segment.Length)
+            (_isLowOnSpace, _isOutOfSpace) = (true, true);
+            long length = _spares.Where(segment => segment.Length >= minBytes).Min(segment => (long?)segment.Length)
                 ?? Math.Max(_options.MinSegmentBytes, (minBytes + 4095) / 4096 * 4096);
             if (length == wanted) { throw; }
             PrepareSegment(length);
@@ -252,53 +259,54 @@ public sealed partial class WriteAheadLog
     // corrupt.
     private void PrepareSegment(long length)
     {
-        string path = $"{_directory}/{SegmentReader.NameOf(_highestSequence + 1)}";
-        int spare = _free.FindIndex(segment => segment.Length == length);
+        string path = $"{_directory}/{SegmentReader.FileNameOf(_highestSequence + 1)}";
+        int spare = _spares.FindIndex(segment => segment.Length == length);
         if (spare >= 0)
         {
             Probes.SegmentReused.Hit();
-            _files.Rename(_free[spare].Path, path);
-            _free.RemoveAt(spare);
+            _files.Rename(_spares[spare].Path, path);
+            _spares.RemoveAt(spare);
         }
         else
         {
-            string unfinished = $"{_directory}/{OwnFileName}";
-            SegmentJob.Create(_files, unfinished, length, Allocates);
-            _files.Rename(unfinished, path);
+            string tempPath = $"{_directory}/{InlineFileName}";
+            SegmentJob.CreateFile(_files, tempPath, length, UsesFallocate);
+            _files.Rename(tempPath, path);
         }
 
         _highestSequence++;
         _files.SyncDirectory(_directory);
-        _next = new WalSegment(_highestSequence, path, length) { IsIndexed = true };
+        _nextSegment = new WalSegment(_highestSequence, path, length) { HasBatchOffsets = true };
     }
 
     // Returns the length of a spare segment that can be the next one, or null. Sequence 0 marks the file that a
     // SegmentJob has created, which is accepted even if another length is wanted now.
-    private long? SpareFor(long minBytes)
+    private long? FindSpareLength(long minBytes)
     {
-        long wanted = NextBytes;
-        return _free.Find(one => one.Length >= minBytes && (one.Length == wanted || one.Sequence == 0))?.Length;
+        long wanted = NextSegmentBytes;
+        return _spares.Find(
+            spare => spare.Length >= minBytes && (spare.Length == wanted || spare.Sequence == 0))?.Length;
     }
 
-    private void TakeJobResult()
+    private void CollectJobResult()
     {
         if (_job is not { IsDone: true } job) { return; }
         _job = null;
-        if (job.Failure is { Fault: DiskFault.Full }) { _isShortOfSpace = true; }
+        if (job.Failure is { Fault: DiskFault.Full }) { _isLowOnSpace = true; }
         else if (job.Failure is { } failure) { throw failure; }
-        else if (job.Created is { } created) { _free.Insert(0, created); }
+        else if (job.NewSegment is { } created) { _spares.Insert(0, created); }
     }
 
     // Removes the spare segments that the log will not reuse from its list.
-    private WalSegment[] TakeSurplus()
+    private WalSegment[] RemoveSurplusSpares()
     {
-        int spares = _isShortOfSpace ? 0 : _options.SpareSegments;
+        int spares = _isLowOnSpace ? 0 : _options.SpareSegments;
         WalSegment[] surplus = [];
-        for (int i = _free.Count - 1; i >= 0; i--)
+        for (int i = _spares.Count - 1; i >= 0; i--)
         {
-            if (_free[i].Length == _options.SegmentBytes && spares-- > 0) { continue; }
-            surplus = [.. surplus, _free[i]];
-            _free.RemoveAt(i);
+            if (_spares[i].Length == _options.SegmentBytes && spares-- > 0) { continue; }
+            surplus = [.. surplus, _spares[i]];
+            _spares.RemoveAt(i);
         }
 
         return surplus;
@@ -308,44 +316,53 @@ public sealed partial class WriteAheadLog
     // nextBytes unless that is 0.
     private void DeleteAndPrepare(WalSegment[] surplus, long nextBytes = 0)
     {
-        if (!HasJobs)
+        if (!UsesBackgroundJobs)
         {
             foreach (WalSegment segment in surplus) { _files.Delete(segment.Path); }
         }
         else if (nextBytes > 0 || surplus.Length > 0)
         {
             WalSegment? created = nextBytes > 0 ? new(0, $"{_directory}/{JobFileName}", nextBytes) : null;
-            StartJob!(_job = new(_files, created, Allocates, surplus));
+            StartJob!(_job = new(_files, created, UsesFallocate, surplus));
         }
     }
 
     // Copies the live entries of the oldest segment to the newest, so that the oldest can be freed. If they fill much
     // of a segment, copying fills the log nearly as fast as it frees it, so it waits until three quarters of the log
     // hold no live entries.
-    private void CopyOldest()
+    private void MaybeCopyOldest()
     {
-        while (_chain[_firstInChain].NeededRuns == 0 && _firstInChain < _chain.Count - 1) { _firstInChain++; }
-        WalSegment oldest = _chain[_firstInChain];
-        if (_copying || oldest == Current || _chain.Count - 1 - _firstInChain < _options.MaxSegmentsBehind) { return; }
+        while (_segments[_firstLiveIndex].LiveRunCount == 0 && _firstLiveIndex < _segments.Count - 1)
+        {
+            _firstLiveIndex++;
+        }
+
+        WalSegment oldest = _segments[_firstLiveIndex];
+        if (_isCopying || oldest == CurrentSegment || _segments.Count - 1 - _firstLiveIndex < _options.MaxSegmentsBehind)
+        {
+            return;
+        }
+
         long live = LiveBytesIn(oldest);
-        if (live > _options.SegmentBytes / 4 && 4 * _state.Shards.Sum(shard => shard.Runs.Sum(run => run.Bytes)) > _chain.Sum(segment => segment.Length)) { return; }
-        if (_isShortOfSpace && 2 * live > RoomIn(Current)) { return; } // The copies must not need another segment.
-        Probes.LaggardCopied.Hit();
-        _copying = true;
-        CopyLive(oldest);
-        _copying = false;
+        if (live > _options.SegmentBytes / 4 && 4 * _state.Shards.Sum(shard => shard.Runs.Sum(run => run.Bytes)) > _segments.Sum(segment => segment.Length)) { return; }
+        // The copies must not need another segment.
+        if (_isLowOnSpace && 2 * live > FreeBytesIn(CurrentSegment)) { return; }
+        Probes.LaggingEntriesCopied.Hit();
+        _isCopying = true;
+        CopyLiveEntries(oldest);
+        _isCopying = false;
     }
 
     // Frees old segments that only a few entries of idle shards keep alive. On a full disk, this cannot wait until they
     // are MaxSegmentsBehind old.
-    private void ReleaseOldSegments()
+    private void FreeOldSegments()
     {
         try
         {
-            while (_chain.Find(segment => segment.NeededRuns > 0) is { } oldest && oldest != Current
-                && LiveBytesIn(oldest) <= Math.Min(oldest.Length / 4, RoomIn(Current) / 2))
+            while (_segments.Find(segment => segment.LiveRunCount > 0) is { } oldest && oldest != CurrentSegment
+                && LiveBytesIn(oldest) <= Math.Min(oldest.Length / 4, FreeBytesIn(CurrentSegment) / 2))
             {
-                CopyLive(oldest);
+                CopyLiveEntries(oldest);
                 SyncFiles();
             }
         }
@@ -359,14 +376,14 @@ public sealed partial class WriteAheadLog
     private long LiveBytesIn(WalSegment segment) =>
         _state.Shards.Sum(shard => shard.Runs.Where(run => run.Segment == segment).Sum(run => run.Bytes));
 
-    private void CopyLive(WalSegment oldest)
+    private void CopyLiveEntries(WalSegment oldest)
     {
         using var reader = new SegmentReader(_files, oldest.Path, oldest.Sequence) { WindowBytes = CopyWindowBytes };
-        SortedDictionary<(ShardId Shard, LogIndex Index), LiveRecord> live = FindLive(reader, oldest);
+        SortedDictionary<(ShardId Shard, LogIndex Index), LiveRecord> live = FindLiveRecords(reader, oldest);
         var copies = new WalBatch();
         foreach (((ShardId shard, LogIndex index), (long offset, int bytes, byte[]? decrypted)) in live)
         {
-            ReadOnlySpan<byte> stored = decrypted is null ? reader.Bytes(offset, bytes) : decrypted;
+            ReadOnlySpan<byte> stored = decrypted is null ? reader.ReadBytes(offset, bytes) : decrypted;
             string? defect = WalRecord.Read(stored, out WalRecord record, out ReadOnlySpan<byte> payload);
             if (defect is not null) { throw new CorruptFileException(oldest.Path, offset, defect); }
             Invariant.Holds(record.Shard == shard && record.Index == index, $"{record} where {shard} {index} was");
@@ -375,13 +392,13 @@ public sealed partial class WriteAheadLog
         }
 
         if (!copies.IsEmpty) { WriteCopies(copies); }
-        Invariant.Holds(oldest.NeededRuns == 0, $"{oldest.NeededRuns} runs are left in segment {oldest.Sequence}");
+        Invariant.Holds(oldest.LiveRunCount == 0, $"{oldest.LiveRunCount} runs are left in segment {oldest.Sequence}");
     }
 
     private void WriteCopies(WalBatch copies)
     {
-        RotateFor(copies);
-        _state.Apply(copies, Current);
+        RotateIfFull(copies);
+        _state.Apply(copies, CurrentSegment);
         Append(copies, BatchFlags.None);
         copies.Clear();
     }
@@ -389,30 +406,30 @@ public sealed partial class WriteAheadLog
     // Locates the live entries of a segment. This blocks all writes, so it reads only the batches with live entries if
     // their offsets are known (HasBatchOffsets). If an entry was replaced within the segment, its last record there is
     // the live one.
-    private SortedDictionary<(ShardId Shard, LogIndex Index), LiveRecord> FindLive(
+    private SortedDictionary<(ShardId Shard, LogIndex Index), LiveRecord> FindLiveRecords(
         SegmentReader reader, WalSegment segment)
     {
         var live = new SortedDictionary<(ShardId Shard, LogIndex Index), LiveRecord>();
         var batches = new Queue<uint>(_state.Shards.SelectMany(static shard => shard.Runs)
-            .Where(run => run.Segment == segment).SelectMany(static run => run.Batches).Distinct().Order());
-        for (uint offset = 0; segment.IsIndexed ? batches.TryDequeue(out offset) : offset < segment.End;)
+            .Where(run => run.Segment == segment).SelectMany(static run => run.BatchOffsets).Distinct().Order());
+        for (uint offset = 0; segment.HasBatchOffsets ? batches.TryDequeue(out offset) : offset < segment.End;)
         {
             string? defect = reader.ReadRecords(offset, _logId, out BatchHeader header, out ReadOnlySpan<byte> body);
             if (defect is not null) { throw new CorruptFileException(segment.Path, offset, defect); }
-            long at = offset + reader.RecordsOffset;
+            long recordOffset = offset + reader.RecordsOffset;
             while (!body.IsEmpty)
             {
                 defect = WalRecord.Read(body, out WalRecord record, out _);
-                if (defect is not null) { throw new CorruptFileException(segment.Path, at, defect); }
+                if (defect is not null) { throw new CorruptFileException(segment.Path, recordOffset, defect); }
                 if (record.Type is WalRecordType.Entry or WalRecordType.Copy
-                    && _state.Shard(record.Shard).RunOf(record.Index.Value)?.Segment == segment)
+                    && _state.GetOrAddShard(record.Shard).FindRun(record.Index.Value)?.Segment == segment)
                 {
                     byte[]? decrypted = reader.IsEncrypted ? ByteArrays.Copy(body[..record.Bytes]) : null;
-                    live[(record.Shard, record.Index)] = new(at, record.Bytes, decrypted);
+                    live[(record.Shard, record.Index)] = new(recordOffset, record.Bytes, decrypted);
                 }
 
                 body = body[record.Bytes..];
-                at += record.Bytes;
+                recordOffset += record.Bytes;
             }
 
             offset = (uint)header.End;

@@ -21,10 +21,12 @@ public sealed partial class WriteAheadLog : IDisposable
     private readonly WalState _state;
     private readonly BatchCipher? _cipher;
 
-    private readonly List<WalSegment> _chain;    // The log's segments, oldest first. Batches go to the last one.
-    private readonly List<WalSegment> _free;     // Reusable segments. None of them holds a live entry.
-    private readonly List<IFile> _unsynced = []; // Files of earlier segments with bytes that no sync has covered yet.
-    private readonly WalBatch _own = new();      // For each segment's first batch, and for the clean-stop batch.
+    private readonly List<WalSegment> _segments;    // The log's segments, oldest first. Batches go to the last one.
+    private readonly List<WalSegment> _spares;     // Reusable segments. None of them holds a live entry.
+    // Files of earlier segments with bytes that no sync has covered yet.
+    private readonly List<IFile> _unsyncedFiles = [];
+    // For each segment's first batch, and for the clean-stop batch.
+    private readonly WalBatch _controlBatch = new();
 
     private volatile string[] _paths = [];
     private IFile? _file;
@@ -37,19 +39,19 @@ public sealed partial class WriteAheadLog : IDisposable
     private bool _failed;
     private bool _closed;
 
-    private WriteAheadLog(IFileSystem files, string directory, WalOptions options, LogRecovery found)
+    private WriteAheadLog(IFileSystem files, string directory, WalOptions options, LogRecovery recovered)
     {
         _files = files;
         _directory = directory;
         _options = options;
-        _logId = found.LogId ?? options.LogId;
-        _state = found.State;
-        _cipher = BatchCipher.For(files);
-        _chain = found.Chain;
-        _free = found.Blank;
-        _end = found.Synced;
-        _synced = found.Synced;
-        _highestSequence = found.HighestSequence;
+        _logId = recovered.LogId ?? options.LogId;
+        _state = recovered.SyncedState;
+        _cipher = BatchCipher.CreateIfEncrypted(files);
+        _segments = recovered.SyncedSegments;
+        _spares = recovered.BlankSegments;
+        _end = recovered.Synced;
+        _synced = recovered.Synced;
+        _highestSequence = recovered.HighestSequence;
         PublishPaths();
     }
 
@@ -59,12 +61,12 @@ public sealed partial class WriteAheadLog : IDisposable
     public IReadOnlyList<string> SegmentPaths => _paths;
 
     /// <summary>Bytes on disk, spare segments included.</summary>
-    public long DiskBytes => _chain.Sum(segment => segment.Length) + _free.Sum(segment => segment.Length) + (_next?.Length ?? 0);
+    public long DiskBytes => _segments.Sum(segment => segment.Length) + _spares.Sum(segment => segment.Length) + (_nextSegment?.Length ?? 0);
 
     /// <summary>The number of segments in use, including the current one.</summary>
-    public int Segments => _chain.Count;
+    public int SegmentCount => _segments.Count;
 
-    private WalSegment Current => _chain[^1];
+    private WalSegment CurrentSegment => _segments[^1];
 
     /// <summary>Opens or creates the log and reads what it holds. Begins a new segment if there is room.</summary>
     /// <param name="files">The file system.</param>
@@ -77,9 +79,9 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <exception cref="DiskException">An I/O operation failed.</exception>
     public static WriteAheadLog Open(IFileSystem files, string directory, WalOptions options, out WalRecovery recovery)
     {
-        WalRecovery? found = null;
-        WriteAheadLog log = Open(files, directory, options, beforeFirstWrite: content => found = content);
-        recovery = found!;
+        WalRecovery? recovered = null;
+        WriteAheadLog log = Open(files, directory, options, beforeFirstWrite: content => recovered = content);
+        recovery = recovered!;
         return log;
     }
 
@@ -100,24 +102,24 @@ public sealed partial class WriteAheadLog : IDisposable
             files.SyncDirectory(slash < 0 ? "" : directory[..slash]);
         }
 
-        LogRecovery found = LogRecovery.Read(files, directory);
-        beforeFirstWrite(found.Found);
-        var log = new WriteAheadLog(files, directory, options, found);
+        LogRecovery recovered = LogRecovery.Read(files, directory);
+        beforeFirstWrite(recovered.Result);
+        var log = new WriteAheadLog(files, directory, options, recovered);
         try
         {
-            log.Begin(found);
+            log.StartAfterRecovery(recovered);
         }
-        catch (DiskException full) when (full.Fault == DiskFault.Full && log._file is null)
+        catch (DiskException error) when (error.Fault == DiskFault.Full && log._file is null)
         {
-            if (LogTail.SyncTailInPlace(files, directory, found) is not { } durable) { throw; }
+            if (LogTail.SyncTailInPlace(files, directory, recovered) is not { } durable) { throw; }
             log = new WriteAheadLog(files, directory, options, durable)
             {
-                _isShortOfSpace = true,
+                _isLowOnSpace = true,
                 _isOutOfSpace = true,
             };
-            if (RoomIn(log.Current) < 0) { throw; }
-            log._free.AddRange(durable.Free);
-            log._file = files.Open(log.Current.Path, OpenMode.ReadWrite);
+            if (FreeBytesIn(log.CurrentSegment) < 0) { throw; }
+            log._spares.AddRange(durable.ObsoleteSegments);
+            log._file = files.Open(log.CurrentSegment.Path, OpenMode.ReadWrite);
         }
         catch
         {
@@ -139,7 +141,7 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <exception cref="DiskException">
     /// An I/O operation failed. The fault is <see cref="DiskFault.NotFound"/> if the directory does not exist.
     /// </exception>
-    public static WalRecovery Read(IFileSystem files, string directory) => LogRecovery.Read(files, directory).Found;
+    public static WalRecovery Read(IFileSystem files, string directory) => LogRecovery.Read(files, directory).Result;
 
     /// <summary>
     /// Appends a batch with one write call, without syncing it, and ignores an empty batch. The caller may then reuse
@@ -151,15 +153,15 @@ public sealed partial class WriteAheadLog : IDisposable
     /// </exception>
     public void Write(WalBatch batch)
     {
-        FailIfUnusable();
+        ThrowIfUnusable();
         if (batch.IsEmpty) { return; }
         Invariant.Holds(batch.Bytes <= MaxBatchBytes, $"a batch of {batch.Bytes} bytes");
         try
         {
-            bool rotated = RotateFor(batch);
-            _state.Apply(batch, Current);
+            bool rotated = RotateIfFull(batch);
+            _state.Apply(batch, CurrentSegment);
             Append(batch, BatchFlags.None);
-            if (rotated && _chain.Count - 1 > _options.MaxSegmentsBehind) { CopyOldest(); }
+            if (rotated && _segments.Count - 1 > _options.MaxSegmentsBehind) { MaybeCopyOldest(); }
         }
         catch
         {
@@ -172,7 +174,7 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <exception cref="DiskException">Unsynced batches may be lost. The log may not be used any more.</exception>
     public void Sync()
     {
-        FailIfUnusable();
+        ThrowIfUnusable();
         if (_synced == _end) { return; }
         try
         {
@@ -193,7 +195,7 @@ public sealed partial class WriteAheadLog : IDisposable
         _closed = true;
         try
         {
-            if (!_failed) { WriteClosing(); }
+            if (!_failed) { WriteCleanStop(); }
         }
         catch (DiskException)
         {
@@ -201,46 +203,50 @@ public sealed partial class WriteAheadLog : IDisposable
         }
         finally
         {
-            foreach (IFile file in _unsynced) { file.Dispose(); }
+            foreach (IFile file in _unsyncedFiles) { file.Dispose(); }
             _file?.Dispose();
             _cipher?.Dispose();
         }
     }
 
     // Starts a new segment. It changes nothing that recovery relied on until that segment's first batch is durable.
-    private void Begin(LogRecovery found)
+    private void StartAfterRecovery(LogRecovery recovered)
     {
-        string unfinished = $"{_directory}/{JobFileName}";
-        if (_files.Exists(unfinished)) { _files.Delete(unfinished); }
+        string tempPath = $"{_directory}/{JobFileName}";
+        if (_files.Exists(tempPath)) { _files.Delete(tempPath); }
         _files.SyncDirectory(_directory);
-        _own.Clear();
-        _state.AddCheckpointTo(_own);
-        if (!found.Carried.IsEmpty)
+        _controlBatch.Clear();
+        _state.AddCheckpointTo(_controlBatch);
+        if (!recovered.UnsyncedRecords.IsEmpty)
         {
-            Probes.Carried.Hit();
-            _own.Add(new(WalRecordType.Carried, default, LogIndex.Zero, Term.Zero, 0, 0));
-            _own.AddAll(found.Carried);
+            Probes.UnsyncedRewritten.Hit();
+            _controlBatch.Add(new(WalRecordType.Carried, default, LogIndex.Zero, Term.Zero, 0, 0));
+            _controlBatch.AddAll(recovered.UnsyncedRecords);
         }
 
-        OpenNext(BatchHeader.Padded(0));
-        _state.Replay(found.Carried, Current);
-        Append(_own, BatchFlags.Checkpoint);
+        SwitchToNextSegment(BatchHeader.PaddedSize(0));
+        _state.Replay(recovered.UnsyncedRecords, CurrentSegment);
+        Append(_controlBatch, BatchFlags.Checkpoint);
         SyncFiles();
-        _free.AddRange(found.Free);
-        if (_chain.Count - 1 > _options.MaxSegmentsBehind)
+        _spares.AddRange(recovered.ObsoleteSegments);
+        if (_segments.Count - 1 > _options.MaxSegmentsBehind)
         {
-            CopyOldest();
+            MaybeCopyOldest();
             SyncFiles();
         }
     }
 
     private void Append(WalBatch batch, BatchFlags flags)
     {
-        while (_chain[_firstInChain].NeededRuns == 0 && _firstInChain < _chain.Count - 1) { _firstInChain++; }
-        ulong firstLive = _chain[_firstInChain].Sequence;
+        while (_segments[_firstLiveIndex].LiveRunCount == 0 && _firstLiveIndex < _segments.Count - 1)
+        {
+            _firstLiveIndex++;
+        }
+
+        ulong firstLive = _segments[_firstLiveIndex].Sequence;
         Invariant.Holds(firstLive >= _firstLive, $"segment {firstLive} is needed again, after {_firstLive}");
         _firstLive = firstLive;
-        var position = new WalPosition(Current.Sequence, Current.End);
+        var position = new WalPosition(CurrentSegment.Sequence, CurrentSegment.End);
         Invariant.Holds(_synced <= _end && _end <= position, $"a batch at {position}, end {_end}, synced {_synced}");
         var header = new BatchHeader
         {
@@ -248,21 +254,23 @@ public sealed partial class WriteAheadLog : IDisposable
             Flags = flags,
             LogId = _logId,
             Position = position,
-            Previous = _end,
+            PreviousEnd = _end,
             Synced = _synced,
-            FirstLive = _firstLive,
-            SegmentBytes = (uint)Current.Length,
+            FirstLiveSegment = _firstLive,
+            SegmentBytes = (uint)CurrentSegment.Length,
             BodyBytes = (uint)BodyBytesOf(batch),
-            BodyCrc = batch.SealRecords(),
+            BodyCrc = batch.WriteChecksums(),
         };
-        Invariant.Holds(header.End <= Current.Length, $"a batch ends at {header.End} of {Current.Length} bytes");
+        Invariant.Holds(
+            header.End <= CurrentSegment.Length, $"a batch ends at {header.End} of {CurrentSegment.Length} bytes");
         int bytes = BytesToWrite(position.Offset, header.End);
         _file!.Write(
-            position.Offset, _cipher is null ? batch.Seal(header, bytes) : _cipher.Encrypt(header, batch.Body, bytes));
-        _periodBytes += header.End - Current.End;
+            position.Offset,
+            _cipher is null ? batch.Encode(header, bytes) : _cipher.Encrypt(header, batch.Body, bytes));
+        _periodBytes += header.End - CurrentSegment.End;
         _unsyncedBytes += batch.Bytes;
-        Current.End = (uint)header.End;
-        _end = new WalPosition(Current.Sequence, Current.End);
+        CurrentSegment.End = (uint)header.End;
+        _end = new WalPosition(CurrentSegment.Sequence, CurrentSegment.End);
     }
 
     // The first write into a page is padded to the end of that page. The kernel would otherwise read the page from the
@@ -278,41 +286,42 @@ public sealed partial class WriteAheadLog : IDisposable
 
     private void SyncFiles()
     {
-        foreach (IFile file in _unsynced)
+        foreach (IFile file in _unsyncedFiles)
         {
             file.Sync();
             file.Dispose();
         }
 
-        _unsynced.Clear();
+        _unsyncedFiles.Clear();
         _file!.Sync();
         _synced = _end;
         (_bytesPerSync, _unsyncedBytes) = (((7 * _bytesPerSync) + _unsyncedBytes) / 8, 0);
 
         // The header that marks the segments before _firstLiveIndex as obsolete is now durable, so they may be reused.
-        if (_firstInChain == 0) { return; }
-        foreach (WalSegment freed in _chain[.._firstInChain])
+        if (_firstLiveIndex == 0) { return; }
+        foreach (WalSegment freed in _segments[.._firstLiveIndex])
         {
-            Invariant.Holds(freed.NeededRuns == 0, $"segment {freed.Sequence} is freed with {freed.NeededRuns} runs");
-            _free.Add(freed);
+            Invariant.Holds(
+                freed.LiveRunCount == 0, $"segment {freed.Sequence} is freed with {freed.LiveRunCount} runs");
+            _spares.Add(freed);
         }
 
-        _chain.RemoveRange(0, _firstInChain);
-        _firstInChain = 0;
+        _segments.RemoveRange(0, _firstLiveIndex);
+        _firstLiveIndex = 0;
         PublishPaths();
     }
 
-    private void PublishPaths() => _paths = [.. _chain.Select(static segment => segment.Path)];
+    private void PublishPaths() => _paths = [.. _segments.Select(static segment => segment.Path)];
 
-    private void WriteClosing()
+    private void WriteCleanStop()
     {
         if (_synced != _end) { SyncFiles(); }
-        _own.Clear();
-        Append(_own, BatchFlags.CleanStop);
+        _controlBatch.Clear();
+        Append(_controlBatch, BatchFlags.CleanStop);
         SyncFiles();
     }
 
-    private void FailIfUnusable()
+    private void ThrowIfUnusable()
     {
         ObjectDisposedException.ThrowIf(_closed, this);
         if (_failed)

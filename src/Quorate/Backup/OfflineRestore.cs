@@ -138,7 +138,7 @@ internal sealed class OfflineRestore
                 + "Nothing was restored. Correct the clock, or add --ignore-clock if the backup's time is wrong.");
         }
 
-        if (!request.DropsLabels && plans.FirstOrDefault(static one => MemberLabels.IsLabel(one.Value.Label))
+        if (!request.DropsLabels && plans.FirstOrDefault(static one => MemberLabels.IsValidLabel(one.Value.Label))
             is { Key: { } tied, Value.Label: var label })
         {
             throw new CliException(
@@ -214,7 +214,7 @@ internal sealed class OfflineRestore
         }
 
         if (plan.Kind.RestoreWarning is { } loss) { yield return $"Warning: keyspace {name}: {loss}"; }
-        string tie = MemberLabels.IsLabel(plan.Label) ? $" --label {plan.Label}" : "";
+        string tie = MemberLabels.IsValidLabel(plan.Label) ? $" --label {plan.Label}" : "";
         if (!plan.Sites.IsEmpty)
         {
             yield return $"Note: each site of keyspace {name} is now on all members, so none works without a quorum. "

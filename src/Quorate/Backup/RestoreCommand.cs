@@ -167,7 +167,8 @@ internal sealed class RestoreCommand
         if (!usesDirectory && FirstGiven(parsed, [_encryption.File, _encryption.Command]) is not null)
         {
             throw new CliException(
-                ExitCode.Usage, $"{KeysFile.Flag}-file and {KeysFile.Flag}-command apply only to data directories.");
+                ExitCode.Usage,
+                $"{KeysFile.FlagPrefix}-file and {KeysFile.FlagPrefix}-command apply only to data directories.");
         }
 
         MasterKeys? masters = usesDirectory ? _encryption.Load(parsed, target?.Settings.DataDir) : null;
@@ -178,7 +179,7 @@ internal sealed class RestoreCommand
             throw new CliException(
                 ExitCode.Precondition,
                 "A backup key was given, but no master key, so the new data directory would be plaintext. Nothing was "
-                + $"restored. Pass {KeysFile.Flag}-file or {KeysFile.Flag}-command, or add --allow-unencrypted. This "
+                + $"restored. Pass {KeysFile.FlagPrefix}-file or {KeysFile.FlagPrefix}-command, or add --allow-unencrypted. This "
                 + "command does not read a member's settings file.");
         }
 
@@ -255,7 +256,7 @@ internal sealed class RestoreCommand
             : request.SkipHash && !sources.Any(MayBeFile)
                 ? "--skip-hash-check applies only to a snapshot file, and no source is one."
             : isMember && sources.Length == 1 && FirstGiven(parsed, _keys.Options) is { } key
-                ? $"{key.Name} decrypts backups, but the source is a data directory. Its key is {KeysFile.Flag}-file."
+                ? $"{key.Name} decrypts backups, but the source is a data directory. Its key is {KeysFile.FlagPrefix}-file."
             : null;
         if (problem is not null) { throw new CliException(ExitCode.Usage, $"{problem} Nothing was restored."); }
 

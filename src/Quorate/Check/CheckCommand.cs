@@ -28,7 +28,7 @@ internal static class CheckCommand
         var model = new Option<string?>("--model", "-m")
         {
             Description = "The model to check against. Default: the model named in the first line of the file.\n"
-                + string.Join('\n', Models.All.Select(m => $"{m.Name}: {m.About}")),
+                + string.Join('\n', Models.All.Select(m => $"{m.Name}: {m.Description}")),
             HelpName = "model",
         };
         var level = new Option<string>("--level")
@@ -83,7 +83,7 @@ internal static class CheckCommand
     private static History Read(string path)
     {
         if (!File.Exists(path)) { throw new CliException(ExitCode.Precondition, $"there is no file {path}"); }
-        using var stream = new SavedTextStream(File.OpenRead(path));
+        using var stream = new TextFileDecodingStream(File.OpenRead(path));
         return HistoryReader.Read(stream);
     }
 
@@ -113,8 +113,8 @@ internal static class CheckCommand
                 ["file"] = path,
                 ["operations"] = verdict.Operations,
                 ["keys"] = verdict.Keys,
-                ["unknown"] = verdict.Unknown,
-                ["figures"] = new JsonArray([.. verdict.Figures.Select(f => JsonValue.Create(f))]),
+                ["unknown"] = verdict.UnknownCount,
+                ["figures"] = new JsonArray([.. verdict.Statistics.Select(f => JsonValue.Create(f))]),
                 ["seconds"] = Math.Round(took.TotalSeconds, 3),
                 ["undecided"] = verdict.Undecided,
                 ["violations"] = new JsonArray([.. verdict.Violations.Select(v => new JsonObject

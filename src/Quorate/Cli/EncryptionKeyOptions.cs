@@ -27,6 +27,6 @@ internal sealed class EncryptionKeyOptions
     /// <param name="dataDirectory">The data directory that the command creates. It must not contain the keys.</param>
     /// <exception cref="MasterKeyException">The keys cannot be read.</exception>
     public MasterKeys? Load(ParseResult parsed, string? dataDirectory = null) => KeySource.Load(
-        KeysFile.Flag, (SettingKeys.EncryptionKeyFile, parsed.GetValue(File)),
+        KeysFile.FlagPrefix, (SettingKeys.EncryptionKeyFile, parsed.GetValue(File)),
         (SettingKeys.EncryptionKeyCommand, parsed.GetValue(Command)), (dataDirectory, KeyLocation.DataDirectory));
 }

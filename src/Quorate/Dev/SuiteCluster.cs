@@ -31,7 +31,8 @@ internal sealed record SuiteCluster(int Members, int? PortOffset, string? DataDi
         {
             // Ports that are held from the moment of their choice need no turn.
             bool areFree = PortOffset is null && DataDir is null;
-            using FileStream? turn = areFree && Platform.CanHoldPorts ? null : await DevPorts.TakeTurnAsync(stop.Token);
+            using FileStream? turn =
+                areFree && Platform.CanReservePorts ? null : await DevPorts.TakeTurnAsync(stop.Token);
             NodePorts[] ports = areFree ? held.ChooseAny(Members) : held.Choose(Members, PortOffset ?? 0, DataDir);
             for (int i = 0; i < Members; i++)
             {
@@ -61,9 +62,9 @@ internal sealed record SuiteCluster(int Members, int? PortOffset, string? DataDi
         var surroundings = new ServerSurroundings
         {
             // Temporary data need not survive a power cut.
-            Machine = new NodeSurroundings
+            Machine = new NodeEnvironment
             {
-                Files = DataDir is null ? static root => new RealFileSystem(root) { Syncs = SyncMode.None } : null,
+                Files = DataDir is null ? static root => new RealFileSystem(root) { Durability = SyncMode.None } : null,
                 UsesThrowawayKey = true,
             },
             IsGuest = !isFirst,

@@ -69,7 +69,7 @@ internal sealed partial class SuiteProcess : IDisposable
     {
         try
         {
-            var start = new ProcessStartInfo(ProgramPath.Of(command[0]), command[1..]);
+            var start = new ProcessStartInfo(ProgramPath.Resolve(command[0]), command[1..]);
             variables.ApplyTo(start.Environment);
             lock (_gate) { return _process = Process.Start(start)!; }
         }

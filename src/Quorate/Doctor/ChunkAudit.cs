@@ -18,7 +18,7 @@ internal static class ChunkAudit
     /// <param name="audit">Has found the rest of the directory intact.</param>
     public static IEnumerable<string?> Run(RealFileSystem directory, DataKeys? keys, DirectoryAudit audit)
     {
-        IFileSystem files = keys?.Unlock(directory) ?? directory;
+        IFileSystem files = keys?.WrapFileSystem(directory) ?? directory;
         Catalog catalog = DoorTable.Kinds.Catalog;
         (ShardId Shard, ReplicaId Self, IChunkLayout Layout)[] volumes =
         [

@@ -36,7 +36,7 @@ internal static class DamageChecks
 
         long start = Stopwatch.GetTimestamp();
         bool IsOver() => Stopwatch.GetElapsedTime(start) >= time;
-        var audit = new DirectoryAudit(keys?.Unlock(files) ?? files, IsOver);
+        var audit = new DirectoryAudit(keys?.WrapFileSystem(files) ?? files, IsOver);
         bool isComplete = audit.Run();
         bool hasPeers = DirectoryCheck.HasMetPeers(root);
         List<Finding> findings = [.. audit.Damage.Select(damage => Judge(damage, hasPeers))];
@@ -105,7 +105,7 @@ internal static class DamageChecks
         List<Finding> findings = [];
         try
         {
-            if (files.Exists(RunBook.FileName)) { CheckedText.Read(files, RunBook.FileName); }
+            if (files.Exists(RunBook.FileName)) { ChecksummedTextFile.Read(files, RunBook.FileName); }
         }
         catch (IOException e)
         {

@@ -23,7 +23,7 @@ internal static class DiskChecks
     public static IEnumerable<Finding> All(string path, TimeSpan? verifyTime = null, MasterKeys? masters = null)
     {
         string root = Path.GetFullPath(path);
-        if (RealFileSystem.Objection(root) is { } objection)
+        if (RealFileSystem.CheckDataDirectory(root) is { } objection)
         {
             yield return Finding.Problem(
                 "data-directory", $"{root} cannot be written: {objection.Message}",
@@ -38,7 +38,7 @@ internal static class DiskChecks
         }
 
         string existing = Existing(root);
-        DiskSpace? space = Measure(() => new RealFileSystem(existing).Space());
+        DiskSpace? space = Measure(() => new RealFileSystem(existing).GetDiskSpace());
         if (space is { } room) { yield return Room(existing, room); }
         if (space is { TotalInodes: > 0 } limited) { yield return Inodes(existing, limited); }
         TimeSpan[]? times = Measure(() => TimeSyncs(existing));
@@ -122,7 +122,7 @@ internal static class DiskChecks
 
         try
         {
-            using DataDirectoryLock? held = DataDirectoryLock.TakeToRead(root);
+            using DataDirectoryLock? held = DataDirectoryLock.AcquireShared(root);
             var below = new EnumerationOptions { RecurseSubdirectories = true };
             long bytes = new DirectoryInfo(root).EnumerateFiles("*", below).Sum(static file => file.Length);
             return

@@ -110,19 +110,19 @@ internal static class SystemCallChecks
         Systems.Windows, library, names,
         _ => names.Split(' ').All(name => NativeLibrary.GetExport(NativeLibrary.Load(library), name) != 0));
 
-    private static bool Clocks() => Libc.MillisecondsSinceStart() > 0 && Libc.ThreadTime() >= TimeSpan.Zero;
+    private static bool Clocks() => Libc.MillisecondsSinceBoot() > 0 && Libc.ThreadCpuTime() >= TimeSpan.Zero;
 
     private static bool Files(string directory)
     {
-        var files = new RealFileSystem(directory) { Syncs = SyncMode.Durable };
-        using DataDirectoryLock held = DataDirectoryLock.Take(directory);
+        var files = new RealFileSystem(directory) { Durability = SyncMode.Durable };
+        using DataDirectoryLock held = DataDirectoryLock.Acquire(directory);
         using (IFile file = files.Open("a", OpenMode.Create))
         {
             _ = file.TryAllocate(4096);
             file.Write(0, "probe"u8);
             file.Write(RealFile.WritebackBytes - 1, "."u8);
             file.Sync();
-            file.ForgetCached(0, 4096);
+            file.DropPageCache(0, 4096);
         }
 
         files.HardLink("a", "b");
@@ -131,7 +131,8 @@ internal static class SystemCallChecks
         files.SyncDirectory("");
         string path = Path.Join(directory, "c");
         using SafeFileHandle handle = File.OpenHandle(path);
-        return !files.Exists("a") && !new FileName(path, handle).IsLost && files.Space().TotalBytes > 0
+        return !files.Exists("a") && !new OpenFileIdentity(path, handle).IsDeletedOrMoved
+            && files.GetDiskSpace().TotalBytes > 0
             && File.ReadAllBytes(path).AsSpan().StartsWith("probe"u8);
     }
 
@@ -157,13 +158,13 @@ internal static class SystemCallChecks
     // The socket is never connected, so both calls on it must fail.
     private static bool Sockets()
     {
-        using SafeFileHandle poll = SocketCalls.NewPoll();
-        using SafeFileHandle signal = SocketCalls.NewSignal();
+        using SafeFileHandle poll = SocketCalls.NewEpoll();
+        using SafeFileHandle signal = SocketCalls.NewEventFd();
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        SocketCalls.AddTo(poll, signal, SocketCalls.Readable, data: 7);
+        SocketCalls.Register(poll, signal, SocketCalls.Readable, data: 7);
         var found = new (uint Events, long Data)[1];
         _ = BenchClock.WaitReadable(socket, nanoseconds: 0);
-        return SocketCalls.Next(poll, found) == 1 && found[0].Data == 7
+        return SocketCalls.WaitForEvents(poll, found) == 1 && found[0].Data == 7
             && SocketCalls.Receive(socket.SafeHandle, new byte[1]) < 0
             && SocketCalls.Send(socket.SafeHandle, [0], moreFollows: false) < 0;
     }

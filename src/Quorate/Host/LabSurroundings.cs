@@ -25,7 +25,7 @@ internal sealed class LabSurroundings
 
     /// <summary>Creates them; as long as no line comes, disk and clock are as ever.</summary>
     /// <param name="sleep">Delays an fsync by that many milliseconds. Default: the thread sleeps.</param>
-    public LabSurroundings(Action<int>? sleep = null) => Node = new NodeSurroundings
+    public LabSurroundings(Action<int>? sleep = null) => Node = new NodeEnvironment
     {
         Files = root => new SlowFileSystem(new RealFileSystem(root), () => _syncDelay, sleep),
         Clock = _clock,
@@ -33,7 +33,7 @@ internal sealed class LabSurroundings
     };
 
     /// <summary>For the node.</summary>
-    public NodeSurroundings Node { get; }
+    public NodeEnvironment Node { get; }
 
     /// <summary>Gets what was done, so that nobody is misled by what follows from it.</summary>
     public INodeLog Log { get; set; } = NoLog.Instance;

@@ -29,7 +29,7 @@ internal static class SettingsCheck
                 value = $"{program} (arguments hidden)";
             }
 
-            rows.Add([key.Flag, SourceOf(settings, key), MasterKeyException.HideKeys(value)]);
+            rows.Add([key.Flag, SourceOf(settings, key), MasterKeyException.RedactKeys(value)]);
         }
 
         Table.Write(output, rows);

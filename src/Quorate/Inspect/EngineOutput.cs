@@ -26,8 +26,8 @@ internal static class EngineOutput
                 ["valueBytes"] = report.ValueBytes,
                 ["smallest"] = Hex(report.Smallest),
                 ["largest"] = Hex(report.Largest),
-                ["deletedRanges"] = new JsonArray([.. report.Deleted.Select(r => new JsonObject { ["lower"] = Hex(r.Lower), ["upper"] = Hex(r.Upper) })]),
-                ["valueFiles"] = new JsonArray([.. report.Elsewhere.Select(static use => new JsonObject
+                ["deletedRanges"] = new JsonArray([.. report.RangeTombstones.Select(r => new JsonObject { ["lower"] = Hex(r.Lower), ["upper"] = Hex(r.Upper) })]),
+                ["valueFiles"] = new JsonArray([.. report.Separated.Select(static use => new JsonObject
                 {
                     ["name"] = use.Name,
                     ["bytes"] = use.Length,
@@ -38,7 +38,7 @@ internal static class EngineOutput
                 {
                     ["offset"] = b.Offset,
                     ["bytes"] = b.Length,
-                    ["unpackedBytes"] = b.UnpackedLength,
+                    ["unpackedBytes"] = b.UncompressedLength,
                     ["kind"] = b.Kind,
                     ["records"] = b.Records,
                 })]),
@@ -53,19 +53,19 @@ internal static class EngineOutput
         output.WriteLine($"  data  {Ratio(report)}");
         output.WriteLine($"  from {Printable(report.Smallest.Span)}");
         output.WriteLine($"  to   {Printable(report.Largest.Span)}");
-        foreach (InspectedRange range in report.Deleted)
+        foreach (InspectedRange range in report.RangeTombstones)
         {
             output.WriteLine($"  deleted in older files: {Printable(range.Lower.Span)} to before {Printable(range.Upper.Span)}");
         }
 
-        foreach (InspectedUse use in report.Elsewhere)
+        foreach (InspectedValueFileUse use in report.Separated)
         {
             output.WriteLine($"  {use.Values} values in {use.Name}: {use.Bytes} of its {use.Length} bytes");
         }
 
         foreach (InspectedBlock block in report.Blocks)
         {
-            string unpacked = block.UnpackedLength == block.Length ? "" : $", {block.UnpackedLength} unpacked";
+            string unpacked = block.UncompressedLength == block.Length ? "" : $", {block.UncompressedLength} unpacked";
             output.WriteLine($"  {block.Kind} block at {block.Offset}  {block.Length} bytes{unpacked}  {block.Records} records");
         }
 
@@ -107,12 +107,12 @@ internal static class EngineOutput
                 ["key"] = Hex(record.Key),
                 ["value"] = record.Value is { } value ? Hex(value) : null,
             };
-            if (record.Elsewhere is { } at) { line["elsewhere"] = new JsonObject { ["file"] = at.File, ["offset"] = at.Offset, ["bytes"] = at.Length }; }
+            if (record.Separated is { } at) { line["elsewhere"] = new JsonObject { ["file"] = at.File, ["offset"] = at.Offset, ["bytes"] = at.Length }; }
             output.WriteLine(line.ToJsonString());
             return;
         }
 
-        if (record.Elsewhere is { } place)
+        if (record.Separated is { } place)
         {
             output.WriteLine($"    {Printable(record.Key.Span)} = {place.Length} bytes in {place.File} at {place.Offset}");
             return;
@@ -176,7 +176,7 @@ internal static class EngineOutput
     private static string Ratio(TableReport report)
     {
         long stored = report.Blocks.Where(b => b.Kind == "data").Sum(b => (long)b.Length);
-        long unpacked = report.Blocks.Where(b => b.Kind == "data").Sum(b => (long)b.UnpackedLength);
+        long unpacked = report.Blocks.Where(b => b.Kind == "data").Sum(b => (long)b.UncompressedLength);
         return stored == unpacked
             ? $"{stored} bytes, not compressed"
             : string.Create(CultureInfo.InvariantCulture, $"{stored} bytes, compressed {(double)unpacked / stored:0.00} to 1");

@@ -65,7 +65,7 @@ internal static class InspectCommand
             bool isJson = Common.IsJson(parsed, format);
             TextWriter output = parsed.InvocationConfiguration.Output;
             (IFileSystem files, string name) = ExistingFile(parsed.GetValue(path)!, keys.Load(parsed));
-            if (ValueInspector.IsName(name)) { return (int)EngineOutput.Values(output, ValueInspector.Inspect(files, name), isJson); }
+            if (ValueInspector.IsValueFileName(name)) { return (int)EngineOutput.Values(output, ValueInspector.Inspect(files, name), isJson); }
             TableReport report = TableInspector.Inspect(
                 files, name, parsed.GetValue(records) ? record => EngineOutput.Record(output, record, isJson) : null);
             return (int)EngineOutput.Table(output, report, isJson);
@@ -134,14 +134,14 @@ internal static class InspectCommand
         }
 
         DataKeys? keys = root is null ? null : KeysFile.Read(new RealFileSystem(root), masters);
-        if (keys is not null) { return keys.Unlock(files); }
+        if (keys is not null) { return keys.WrapFileSystem(files); }
         if (paths.FirstOrDefault(IsEncrypted) is { } encrypted)
         {
             throw new CliException(
                 ExitCode.Precondition,
                 $"{encrypted} is encrypted, and is outside the data directory that has its data keys. Inspect it in "
-                + $"that directory, or in a copy of the whole directory, with {KeysFile.Flag}-file or "
-                + $"{KeysFile.Flag}-command");
+                + $"that directory, or in a copy of the whole directory, with {KeysFile.FlagPrefix}-file or "
+                + $"{KeysFile.FlagPrefix}-command");
         }
 
         return root is not null || masters is null ? files : throw new CliException(
@@ -177,7 +177,7 @@ internal static class InspectCommand
         if (!File.Exists(Path.Combine(dataDirectory, DataDirectoryLock.FileName))) { return null; }
         try
         {
-            return DataDirectoryLock.Take(dataDirectory);
+            return DataDirectoryLock.Acquire(dataDirectory);
         }
         catch (DataDirectoryInUseException e)
         {

@@ -43,7 +43,7 @@ internal sealed class LabelOptions
         bool unties = parsed.GetResult(NoLabel) is not null && parsed.GetValue(NoLabel);
         if (parsed.GetValue(Label) is not { } label) { return unties ? "" : null; }
         string? problem = unties ? "Give either --label or --no-label"
-            : !MemberLabels.IsLabel(label) ? $"--label is '{label}', but {MemberLabels.Form}"
+            : !MemberLabels.IsValidLabel(label) ? $"--label is '{label}', but {MemberLabels.SyntaxRule}"
             : isOnAll ? "A keyspace with --label cannot be on all members; give --replicas 1, 3, 5 or 7"
             : null;
         return problem is null ? label : throw new CliException(ExitCode.Usage, $"{problem}. Nothing was changed.");

@@ -48,7 +48,7 @@ internal static class LabWords
     {
         if (!load.IsOn) { return "load stopped"; }
         string reads = load.HasEventualReads ? "eventual" : "linearizable";
-        string target = load.Ask == LoadSettings.AnyNode ? "any member" : load.Ask;
+        string target = load.TargetNode == LoadSettings.AnyNode ? "any member" : load.TargetNode;
         return string.Create(
             CultureInfo.InvariantCulture,
             $"load: {load.Clients} clients, {load.Rate} requests/s each, {reads} reads, sent to {target}");

@@ -71,7 +71,7 @@ internal static partial class GuardedCommand
     {
         try
         {
-            start.FileName = ProgramPath.Of(start.FileName);
+            start.FileName = ProgramPath.Resolve(start.FileName);
             return Process.Start(start)!;
         }
         catch (Win32Exception e)

@@ -73,10 +73,10 @@ internal sealed class StepsReplay
             play = new SimPlay(run, trace: writer);
             play.Run.RunTo(SimPlay.MicrosOf(run.End));
             hash = play.Run.Cluster.TraceHash.ToString("x16", CultureInfo.InvariantCulture);
-            play.Run.Verdict.Judge();
+            play.Run.Verdict.Check();
             if (!play.Run.IsViolated) { play.Run.ReadAllAgain(MostLastReads); }
-            play.Run.Verdict.Judge();
-            JsonObject made = run.JudgesEventualReads && !play.Run.IsViolated ? play.Run.Verdict.JudgeEventualReads() : play.Run.VerdictJson();
+            play.Run.Verdict.Check();
+            JsonObject made = run.JudgesEventualReads && !play.Run.IsViolated ? play.Run.Verdict.CheckEventualReads() : play.Run.VerdictJson();
             JsonNode verdict = JsonNode.Parse(made.ToJsonString())!; // Its numbers are then of any type.
             return new(
                 (string?)verdict["kind"] == "violated", (string)verdict["text"]!, play.Run.Verdict.Explanation ?? (string?)verdict["picture"]?["sentence"], hash, (long)verdict["operations"]!);

@@ -165,13 +165,13 @@ internal sealed class TestDoor : DoorScheduler, INodeClient, IDisposable
 
     public void Reclaim(ShardId shard) => throw new NotSupportedException();
 
-    public void Damaged(ShardId shard, CorruptFileException damage) => throw new NotSupportedException();
+    public void ReportCorruption(ShardId shard, CorruptFileException damage) => throw new NotSupportedException();
 
     public ShardStatus? StatusOf(ShardId shard) => new(
         shard, default, default, default, default, Node, Commit: new((ulong)Proposals), Applied: new(_answered),
         LastIndex: default, IsLearner: false, DiskBytes: 0, Members: []);
 
-    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
+    public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
 
     public void Dispose()
     {

@@ -21,11 +21,11 @@ internal sealed class TestMember(TestDoor door, ulong id) : INodeClient, ICallCo
 
     public KeyspaceList Keyspaces => door.Keyspaces;
 
-    public ICallConnections Calls => this;
+    public ICallConnections CallConnections => this;
 
     ImmutableArray<NodeId> ICallConnections.Peers => [];
 
-    Action<CallConnection>? ICallConnections.Taker
+    Action<CallConnection>? ICallConnections.AcceptHandler
     {
         set { }
     }
@@ -47,9 +47,9 @@ internal sealed class TestMember(TestDoor door, ulong id) : INodeClient, ICallCo
 
     public void Reclaim(ShardId shard) => throw new NotSupportedException();
 
-    public void Damaged(ShardId shard, CorruptFileException damage) => throw new NotSupportedException();
+    public void ReportCorruption(ShardId shard, CorruptFileException damage) => throw new NotSupportedException();
 
-    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
+    public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
 
     CallConnection? ICallConnections.Connect(NodeId peer) => null;
 }

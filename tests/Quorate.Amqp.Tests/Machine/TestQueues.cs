@@ -62,7 +62,7 @@ internal sealed class TestQueues
         var reply = new ByteWriter();
         var stamp = HybridTime.FromUnixMilliseconds(Origin + Clock);
         Machine.Apply(new(new(++_index), stamp, command, Clock) { Level = Level }, Store, reply);
-        if (finishes) { Machine.Finish(Store); }
+        if (finishes) { Machine.FlushBufferedWrites(Store); }
         return reply.ToArray();
     }
 
@@ -115,9 +115,9 @@ internal sealed class TestQueues
 
     public void Timer()
     {
-        Machine.NoteTime(Clock, HybridTime.FromUnixMilliseconds(Origin + Clock), Level, Store);
+        Machine.OnEntryTime(Clock, HybridTime.FromUnixMilliseconds(Origin + Clock), Level, Store);
         Machine.ApplyTimer(new(++_index), Clock, Store);
-        Machine.Finish(Store);
+        Machine.FlushBufferedWrites(Store);
     }
 
     public QueueCounts Counts(string queue) => QueueQueries.Counts(Store, QueueQueries.Queue(Store, "/", queue)!.Id)!;

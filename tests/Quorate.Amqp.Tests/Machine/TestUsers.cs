@@ -20,7 +20,7 @@ internal sealed class TestUsers(TestQueues queues)
     {
         _grants[user] = grants;
         if (grants.Length == 0) { _grants.Remove(user); }
-        AccessMark last = queues.Machine.Access;
+        AccessVersion last = queues.Machine.Access;
         Apply(new KvCommand.UsersCopy(
             new(last.Sequence + 1, last.Sequence + 1, IsLocked: true), last.Digest, ulong.MaxValue,
             [.. _grants.Keys.Select(static name => new CopiedUser(name, "p"u8.ToArray(), default, [name]))],

@@ -29,11 +29,11 @@ public sealed class TimerTests
         _queues.Declare("q", ("x-message-ttl", 20_000));
         _queues.Send("q", [.. Enumerable.Repeat("old", 1500)]);
         TestClient client = _queues.Connect();
-        _queues.Machine.NoteTime(_queues.Clock, HybridTime.FromUnixMilliseconds(0), _queues.Level, _queues.Store);
-        _queues.Machine.Finish(_queues.Store);
+        _queues.Machine.OnEntryTime(_queues.Clock, HybridTime.FromUnixMilliseconds(0), _queues.Level, _queues.Store);
+        _queues.Machine.FlushBufferedWrites(_queues.Store);
         _queues.Reopen();
 
-        _queues.Machine.NoteOutage(_queues.Clock, now: 30_000, long.MaxValue, _queues.Store);
+        _queues.Machine.OnOutage(_queues.Clock, now: 30_000, long.MaxValue, _queues.Store);
         _queues.Send("q", "new");
         client.Consume("q");
         Assert.Equal("new", client.Bodies);

@@ -70,7 +70,7 @@ public sealed class StreamClusterTests : IAsyncDisposable
         await PutAllAsync(TimeSpan.FromDays(2));
 
         ShardId first = _cluster.NodeOf("a").Keyspaces.Find(Kind.Name)!.Sites[0].Shard;
-        string down = Members.Single(member => _cluster.NodeOf(member).Shows(first));
+        string down = Members.Single(member => _cluster.NodeOf(member).CanServe(first));
         await _cluster.StopAsync(down);
         _running.Remove(down);
         await PutAllAsync(TimeSpan.FromDays(3));

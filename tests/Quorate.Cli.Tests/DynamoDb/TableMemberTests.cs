@@ -46,7 +46,7 @@ public sealed class TableMemberTests : IAsyncDisposable
         await a.DemandAsync("PutItem", Put(0, $",'t':{{'N':'{tomorrow}'}}"), WriteAll);
         ShardId first = _cluster.NodeOf("a").Keyspaces.Find(Kind.Name)!.Sites[0].Shard;
         var door = new TableKeyspace(
-            Members.Select(_cluster.NodeOf).Single(node => node.Shows(first)), Kind.Name, new NextWeek());
+            Members.Select(_cluster.NodeOf).Single(node => node.CanServe(first)), Kind.Name, new NextWeek());
         using LocalSite site = SiteOf(door);
         foreach (KeyspaceSite peer in door.Require().Sites) { site.Followed[peer.Shard] = true; }
         await Eventually.TrueAsync(() => site.Look(view => TableQueries.All(view).Exists(table =>
@@ -78,7 +78,7 @@ public sealed class TableMemberTests : IAsyncDisposable
 
         await Eventually.TrueAsync(() => _cluster.NodeOf("c").AgreedTime.ToUnixTimeMilliseconds() < tomorrow);
 
-        bool IsOfC(KeyspaceSite one) => before.Shows(one.Shard);
+        bool IsOfC(KeyspaceSite one) => before.CanServe(one.Shard);
     }
 
     [Fact]
@@ -180,7 +180,7 @@ public sealed class TableMemberTests : IAsyncDisposable
         $"{{{Table},'Item':{{'p':{{'S':'{key}'}},'s':{{'S':'s'}}{more}}}}}";
 
     private static LocalSite SiteOf(TableKeyspace door) =>
-        door.Sites.Local(door.Require().Sites.Single(site => door.Node.Shows(site.Shard)).Shard);
+        door.Sites.Local(door.Require().Sites.Single(site => door.Node.CanServe(site.Shard)).Shard);
 
     // It waits for the table as Terraform does.
     private async Task<KindConnection> CreateAsync(string layout, string more = "")

@@ -37,9 +37,9 @@ public sealed partial class PlatformTests
         (string Name, int Value)[] shared =
         [
             ("EPERM", Libc.NotPermitted), ("ENOENT", Libc.NoEntry), ("EINTR", Libc.Interrupted),
-            ("EACCES", Libc.AccessDenied), ("EEXIST", Libc.Exists), ("EXDEV", Libc.OtherDevice),
+            ("EACCES", Libc.AccessDenied), ("EEXIST", Libc.Exists), ("EXDEV", Libc.CrossDevice),
             ("ENOTDIR", Libc.NotDirectory), ("EINVAL", Libc.InvalidArgument), ("ENFILE", Libc.FileTableFull),
-            ("EMFILE", Libc.TooManyFiles), ("ENOTTY", Libc.UnknownRequest), ("ENOSPC", Libc.NoSpace),
+            ("EMFILE", Libc.TooManyFiles), ("ENOTTY", Libc.InappropriateIoctl), ("ENOSPC", Libc.NoSpace),
             ("EROFS", Libc.ReadOnly), ("EMLINK", Libc.TooManyLinks),
         ];
         Assert.Equal(typeof(UnixNumbers).GetProperties().Length, different.Length);

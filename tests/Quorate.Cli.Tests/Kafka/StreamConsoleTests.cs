@@ -35,7 +35,7 @@ public sealed class StreamConsoleTests : IAsyncDisposable
         {
             await AdminAsync("keyspace create events --kind kafka --copies 1");
             away = Assert.Single(names.Where((_, i) =>
-                members[i].Node!.Keyspaces.Find("events") is { } found && !members[i].Node!.Shows(found.Shard)));
+                members[i].Node!.Keyspaces.Find("events") is { } found && !members[i].Node!.CanServe(found.Shard)));
             Assert.Equal(HttpStatusCode.OK, (await PostAsync(away, "streams", "")).Status);
         });
 

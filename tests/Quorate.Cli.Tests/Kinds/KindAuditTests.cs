@@ -153,7 +153,7 @@ public sealed class KindAuditTests
         Assert.Equal(["root", "root", "app", "app"], users["transaction"].Concat(users["script-call"]));
 
         bool HoldsOneShard(string member) =>
-            cluster.NodeOf(member).Keyspaces.Find("redis")?.PlacedShards.Count(cluster.NodeOf(member).Shows) == 1;
+            cluster.NodeOf(member).Keyspaces.Find("redis")?.PlacedShards.Count(cluster.NodeOf(member).CanServe) == 1;
     }
 
     [Fact]

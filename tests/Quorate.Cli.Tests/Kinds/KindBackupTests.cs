@@ -44,7 +44,7 @@ public sealed class KindBackupTests
         }
 
         NodeRuntime[] others = [.. cluster.Members.Select(cluster.NodeOf).Where(one => one != node)];
-        await Task.WhenAll(node.Keyspaces.All.Select(static one => one.Shard).Where(node.Shows)
+        await Task.WhenAll(node.Keyspaces.All.Select(static one => one.Shard).Where(node.CanServe)
             .Select(shard => node.LeadAsync(shard, others)));
         await cluster.ServesAsync("d");
         await cluster.RunAsync("backup schedule set --to s3://backups --every 24h");

@@ -34,9 +34,9 @@ internal sealed partial class KindCluster
     {
         foreach ((ShardId shard, string member) in places)
         {
-            string from = Assert.Single(members, one => NodeOf(one).IsAssigned(shard) || NodeOf(one).Shows(shard));
+            string from = Assert.Single(members, one => NodeOf(one).IsAssigned(shard) || NodeOf(one).CanServe(shard));
             if (from != member) { await RunAsync($"shard move {shard.Value} --from {from} --to {member}"); }
-            Assert.Equal([NodeOf(member).Node], NodeOf(members[0]).HoldersOf(shard));
+            Assert.Equal([NodeOf(member).Node], NodeOf(members[0]).NodesHosting(shard));
             Assert.Equal(member, from);
         }
     });

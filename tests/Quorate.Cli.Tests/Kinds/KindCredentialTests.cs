@@ -185,9 +185,9 @@ public sealed class KindCredentialTests
         await using var cluster = new KindCluster(OfAws, members);
         await cluster.CreateAsync();
         await cluster.RunAsync(["keyspace update default --replicas 1", .. AddRoot]);
-        await Eventually.TrueAsync(() => members.Count(one => cluster.NodeOf(one).Shows(ShardId.First)) == 1);
+        await Eventually.TrueAsync(() => members.Count(one => cluster.NodeOf(one).CanServe(ShardId.First)) == 1);
         await Eventually.HoldsAsync(() => cluster.RunAsync("auth lock" + AsRoot));
-        string other = members.First(one => !cluster.NodeOf(one).Shows(ShardId.First));
+        string other = members.First(one => !cluster.NodeOf(one).CanServe(ShardId.First));
         using KindConnection client = cluster.Connect(OfAws[0], other);
         Assert.True(await OfAws[0].CreateAccessKeyAsync(client, Root));
         await Eventually.HoldsAsync(async () => Assert.Equal(OfAws, await ApisOfAsync(cluster, client.User!)));

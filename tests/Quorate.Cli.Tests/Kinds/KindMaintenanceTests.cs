@@ -71,7 +71,7 @@ public sealed class KindMaintenanceTests
         {
             string listed = await cluster.RunAsync($"alarm list --keyspace {kind.Name}");
             Assert.Equal(isRaised, listed.Contains("CORRUPT", StringComparison.Ordinal));
-            string holder = Assert.Single(Two, member => cluster.NodeOf(member).Shows(OtherShard(kind)));
+            string holder = Assert.Single(Two, member => cluster.NodeOf(member).CanServe(OtherShard(kind)));
             using HttpResponseMessage health =
                 await http.GetAsync(new Uri($"{cluster.ClientUrl(holder)}/keyspaces/{kind.Name}/health"), Stop);
             Assert.Equal(isRaised, !health.IsSuccessStatusCode);

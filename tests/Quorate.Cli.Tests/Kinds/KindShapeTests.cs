@@ -84,8 +84,9 @@ public sealed class KindShapeTests
             var map = (await cluster.NodeOf("a").PlacementsAsync())!;
             Assert.Empty(map.StandbySteps);
             Assert.All(
-                map.Keyspaces.Shards, one => Assert.Equal(map.Standby.FactorOf(one), map.Standby.HoldersOf(one).Count));
-            Assert.DoesNotContain(South, member => map.Keyspaces.Shards.All(cluster.NodeOf(member).Shows));
+                map.Keyspaces.Shards,
+                one => Assert.Equal(map.Standby.ReplicationFactorOf(one), map.Standby.AssignedMembersOf(one).Count));
+            Assert.DoesNotContain(South, member => map.Keyspaces.Shards.All(cluster.NodeOf(member).CanServe));
             await cluster.RunAsync("cluster status");
         });
         await cluster.LoseAsync("a", "b", "c", "d");
@@ -138,7 +139,7 @@ public sealed class KindShapeTests
         {
             Keyspace keyspace = node.Keyspaces.Find(shape.Name)!;
             ShardId[] shards =
-                [.. keyspace.Shards.Concat(keyspace.Sites.Select(static site => site.Shard)).Where(node.Shows)];
+                [.. keyspace.Shards.Concat(keyspace.Sites.Select(static site => site.Shard)).Where(node.CanServe)];
             await Task.WhenAll(shards.Select(shard => node.LeadAsync(shard, others)));
             await ledger.WriteAsync(client);
             await ledger.CheckAsync(client);

@@ -31,7 +31,8 @@ public sealed class KindSplitTests
             Assert.Equal((SplitPolicy.Standard, 2), (Find().AutoSplit, Find().Groups.Length));
 
             await cluster.RunAsync($"keyspace update {kind.Name} --split-bytes 1MB");
-            await Eventually.TrueAsync(() => Find() is { Groups.Length: > 2, Splitting: null }, $"a {kind.Name} split");
+            await Eventually.TrueAsync(
+                () => Find() is { Groups.Length: > 2, ActiveSplit: null }, $"a {kind.Name} split");
             await FillAsync(size: 10);
             await ledger.WriteAsync(client);
             await ledger.CheckAsync(client);
@@ -110,13 +111,13 @@ public sealed class KindSplitTests
         {
             await cluster.RunAsync($"keyspace update {name} --changes on");
             await IsRefusedAsync($"{name} --shards 2 --changes off", "cannot be");
-            Assert.Contains(name, cluster.NodeOf("a").Keyspaces.Told.AsEnumerable());
+            Assert.Contains(name, cluster.NodeOf("a").Keyspaces.CdcKeyspaces.AsEnumerable());
         }
 
         Assert.Matches(
             "Note: In a sharded keyspace",
             await cluster.RunAsync("keyspace update one --shards 2 --changes off --auto-split off"));
-        Assert.True(cluster.NodeOf("a").Keyspaces.Find("one") is { Groups.Length: 2, AutoSplit.IsOn: false });
+        Assert.True(cluster.NodeOf("a").Keyspaces.Find("one") is { Groups.Length: 2, AutoSplit.IsEnabled: false });
         await cluster.NodeOf("a").CallAsync(static core => core.Level = FeatureLevel.FifthRelease - 1);
         await IsRefusedAsync("three --shards 4", "not all members");
 
@@ -179,6 +180,6 @@ public sealed class KindSplitTests
             StringComparison.Ordinal);
         await cluster.RunAsync(Create);
         await cluster.NodeOf("a").CallAsync(static core => core.Level = FeatureLevel.Newest);
-        Assert.False(cluster.NodeOf("a").Keyspaces.Find("old")!.AutoSplit.IsOn);
+        Assert.False(cluster.NodeOf("a").Keyspaces.Find("old")!.AutoSplit.IsEnabled);
     }
 }

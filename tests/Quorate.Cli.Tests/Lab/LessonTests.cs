@@ -46,9 +46,9 @@ public sealed class LessonTests
                 RunFile file = run with { Seed = run.Seed + (ulong)seed };
                 using var play = new SimPlay(file);
                 play.Run.RunTo(SimPlay.MicrosOf(file.End));
-                play.Run.Verdict.Judge();
+                play.Run.Verdict.Check();
                 if (!play.Run.IsViolated) { play.Run.ReadAllAgain(60_000_000); }
-                play.Run.Verdict.Judge();
+                play.Run.Verdict.Check();
                 Assert.True(play.Run.IsViolated == ((string)claims["verdict"]! == "violated"), $"lesson {number}, seed {file.Seed}: {play.Run.Sentence}");
             });
         }

@@ -84,7 +84,7 @@ public sealed class RelayTests
         pair.Links[1, 0].Fault = new WayFault { IsCut = true };
         pair.Know();
         var address = new PeerAddress(NodeId.None, "127.0.0.1", pair.PortOfTwo);
-        ReadOnlyMemory<byte> answer = PeerInquiry.Ask(static (socket, _) => new NetworkStream(socket, ownsSocket: true), address, "?"u8.ToArray(), Eventually.Deadline);
+        ReadOnlyMemory<byte> answer = PeerInquiry.Query(static (socket, _) => new NetworkStream(socket, ownsSocket: true), address, "?"u8.ToArray(), Eventually.Deadline);
         Assert.Equal("?!", Encoding.UTF8.GetString(answer.Span));
         Assert.False(pair.One.IsConnectedTo(2));
         pair.Links.Mend();
@@ -130,7 +130,7 @@ public sealed class RelayTests
         using var pair = new Pair();
         pair.Connect();
         CallConnection? taken = null;
-        pair.Two.Network.Taker = connection => Volatile.Write(ref taken, connection);
+        pair.Two.Network.AcceptHandler = connection => Volatile.Write(ref taken, connection);
         using Stream made = pair.One.Network.Connect(new NodeId(2))!.Stream;
         Eventually.True(() => Volatile.Read(ref taken) is not null, "the connection at the other end");
         using Stream far = taken!.Stream;
@@ -168,7 +168,7 @@ public sealed class RelayTests
         public Pair()
         {
             One = new PeerEnd(1);
-            Two = new PeerEnd(2, static options => options with { Answer = static question => [.. question.Span, (byte)'!'] });
+            Two = new PeerEnd(2, static options => options with { QuestionHandler = static question => [.. question.Span, (byte)'!'] });
             Links = new PeerLinks([(0, () => One.Port), (0, () => Two.Port)], static id => (int)id.Value - 1);
         }
 

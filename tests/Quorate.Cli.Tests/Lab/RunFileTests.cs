@@ -18,11 +18,11 @@ public sealed class RunFileTests
         HasLocks = true,
         Models = ["answers-at-once"],
         JudgesEventualReads = true,
-        Load = new() { IsOn = true, Clients = 3, Rate = 7, HasEventualReads = true, Ask = "n5" },
+        Load = new() { IsOn = true, Clients = 3, Rate = 7, HasEventualReads = true, TargetNode = "n5" },
         Steps =
         [
             new(1, new LabStep(LabActions.Isolate, 1, Node: "leader")),
-            new(2.125, null, new() { Clients = 3, Rate = 7, HasEventualReads = true, Ask = "n5" }),
+            new(2.125, null, new() { Clients = 3, Rate = 7, HasEventualReads = true, TargetNode = "n5" }),
             new(3, new LabStep(LabActions.Slow, 3, Node: "n1", To: "follower", Value: 250, IsOneWay: true)),
             new(3, new LabStep(LabActions.Mend, 3)),
         ],

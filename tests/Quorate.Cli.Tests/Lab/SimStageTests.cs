@@ -73,7 +73,7 @@ public sealed class SimStageTests
         using var stage = new SimStage(Start);
         GoTo(stage, 1);
         string recorded = SimSteps.LeaderOf(stage.Shown.Run)!;
-        Assert.True(stage.Do(at => new RunStep(at, null, Start.Load with { Ask = recorded })).IsDone);
+        Assert.True(stage.Do(at => new RunStep(at, null, Start.Load with { TargetNode = recorded })).IsDone);
         Do(stage, LabActions.Kill, recorded);
         GoTo(stage, 2);
         Do(stage, LabActions.Restart, recorded);
@@ -90,7 +90,7 @@ public sealed class SimStageTests
             Assert.Equal(
                 [$"{leader} (the leader) was killed", $"{leader} is restarting"],
                 replay.Deeds.Skip(1).Select(static deed => deed.Text));
-            Assert.Equal(leader, replay.Run.Load.Ask);
+            Assert.Equal(leader, replay.Run.Load.TargetNode);
         }
 
         Assert.Contains(leaders, leader => leader != recorded);
@@ -166,7 +166,7 @@ public sealed class SimStageTests
         Do(stage, LabActions.Clock, "n2", value: 5000);
         Do(stage, LabActions.Cut, "n2", "n3");
         GoTo(stage, 2);
-        stage.Shown.Run.Verdict.Judge();
+        stage.Shown.Run.Verdict.Check();
         JsonObject scene = stage.Scene();
         Assert.False((bool)scene["nodes"]!["n1"]!["up"]!);
         Assert.True((bool)scene["nodes"]!["n1"]!["faults"]!["paused"]!);

@@ -32,7 +32,7 @@ public sealed class VolumePlacesTests
     [InlineData("a a a-tight b b c c-tight", 2, "124567")]
     public void Members_are_chosen_by_liveness_zones_room_and_weight(string members, int parity, string expected)
     {
-        RequestOutcome outcome = VolumePlaces.Choose(
+        RequestOutcome outcome = VolumePlacer.Choose(
             new(PlacementTable.Empty, Members(members)), new("a", new(2), 90, [], 0), Volume, new(2 * parity, parity),
             out ImmutableArray<NodeId> places);
         string chosen = string.Concat(places.Select(static place => place.Value));
@@ -81,13 +81,13 @@ public sealed class VolumePlacesTests
     [Fact]
     public void A_load_report_grows_only_if_the_member_has_volumes()
     {
-        var plain = new HeldShard(new(2), 9, IsLeader: true);
-        HeldShard volume = plain with { Shard = Volume, Volume = new(300, 4) };
+        var plain = new ReplicaLoad(new(2), 9, IsLeader: true);
+        ReplicaLoad volume = plain with { Shard = Volume, Volume = new(300, 4) };
         Assert.Equal("08040001020901", Convert.ToHexString(Encode(plain)));
-        Assert.Equal<HeldShard>([plain, volume], NodeLoad.Read(Encode(plain, volume))!.Shards);
+        Assert.Equal<ReplicaLoad>([plain, volume], NodeLoad.Read(Encode(plain, volume))!.Shards);
         Assert.Null(NodeLoad.Read(Encode(volume with { Volume = new(long.MaxValue, 1) })));
 
-        static byte[] Encode(params ImmutableArray<HeldShard> shards)
+        static byte[] Encode(params ImmutableArray<ReplicaLoad> shards)
         {
             var bytes = new ByteWriter();
             new NodeLoad(8, 4, 0, shards).Write(bytes);
@@ -101,12 +101,13 @@ public sealed class VolumePlacesTests
     {
         ImmutableArray<NodeFacts> members = Members("a a a-leaving");
         ImmutableArray<Placement> all =
-            [.. members.Select(static one => new Placement(new(one.Node.Value), one.Node, ReplicaPart.Voter))];
+            [.. members.Select(static one => new Placement(new(one.Node.Value), one.Node, ReplicaRole.Voter))];
         ShardId[] shards = [.. Enumerable.Range(3, 8).Select(static id => new ShardId((ulong)id))];
         PlacementTable table = shards.Aggregate(
-            PlacementTable.Empty, (sum, shard) => sum.With(new(shard, all, new(1), all, new(1)) { Copies = 2 }));
+            PlacementTable.Empty,
+            (sum, shard) => sum.With(new(shard, all, new(1), all, new(1)) { ReplicationFactor = 2 }));
         var load = new NodeLoad(
-            0, 0, 0, [.. shards.Select(shard => new HeldShard(shard, 1 << 30, false) { Volume = VolumeSize.Empty })]);
+            0, 0, 0, [.. shards.Select(shard => new ReplicaLoad(shard, 1 << 30, false) { Volume = VolumeSize.Empty })]);
         var report = new PlacementReport(table, [.. members.Select(member => member with { Load = load })]);
         Assert.Equal(new NodeId(3), Assert.Single(report.Plan.Steps).From);
     }
@@ -119,10 +120,10 @@ public sealed class VolumePlacesTests
     {
         ImmutableArray<NodeFacts> members = Members(text);
         ImmutableArray<Placement> two =
-            [new(new(1), new(1), ReplicaPart.Voter), new(new(2), new(2), ReplicaPart.Voter)];
+            [new(new(1), new(1), ReplicaRole.Voter), new(new(2), new(2), ReplicaRole.Voter)];
         var load = new NodeLoad(0, 0, 0, [new(Volume, bytes, IsLeader: true) { Volume = VolumeSize.Empty }]);
         var report = new PlacementReport(
-            PlacementTable.Empty.With(new(Volume, two, new(1), two, new(1)) { Copies = 3 }),
+            PlacementTable.Empty.With(new(Volume, two, new(1), two, new(1)) { ReplicationFactor = 3 }),
             members.SetItem(0, members[0] with { Load = load }));
         Assert.Equal(receiver, report.Plan.Steps.Select(static step => step.To.Value).SingleOrDefault());
     }
@@ -181,7 +182,7 @@ public sealed class VolumePlacesTests
     {
         NodeId[] members = [.. Enumerable.Range(1, 11).Select(static id => new NodeId((ulong)id))];
         var keyspace = new Keyspace("s3", new(2), 5, [], QuotaBytes: 0) { Volumes = [new(Volume, 6, [], new(8, 3))] };
-        var plan = new RecoveryPlan { GivenUp = [.. members[..lost]] };
+        var plan = new RecoveryPlan { DeclaredLost = [.. members[..lost]] };
         Assert.Equal(
             listed, RecoveryAdmin.ShortOfFragments(KeyspaceList.Empty.With(keyspace), _ => members, plan).Count());
     }
@@ -193,7 +194,7 @@ public sealed class VolumePlacesTests
         return new NodeFacts(new(new((ulong)i + 1), word[..1], condition == "heavy" ? 10 : 1))
         {
             IsVoter = true,
-            Silence = condition == "down" ? 1000 : 0,
+            UnreachableMilliseconds = condition == "down" ? 1000 : 0,
             Mode = condition == "leaving" ? MemberMode.Leaving : MemberMode.Full,
             Load = new(
                 100, condition == "tight" ? 15 : 90, condition == "full" ? 1000 : 0,

@@ -149,12 +149,12 @@ public sealed class GrowthLimitTests
         ImmutableArray<Placement> on =
         [
             .. from id in ids.Take(replicas == 0 ? members : replicas)
-               select new Placement(new(id), new(id), ReplicaPart.Voter),
+               select new Placement(new(id), new(id), ReplicaRole.Voter),
         ];
         (PlacementTable table, KeyspaceList list) = (PlacementTable.Empty, KeyspaceList.Empty);
         foreach (Used used in keyspaces)
         {
-            table = table.With(new(ShardOf(used), on, new(1), on, new(1)) { Copies = replicas });
+            table = table.With(new(ShardOf(used), on, new(1), on, new(1)) { ReplicationFactor = replicas });
             list = list.With(new(used.Kind, ShardOf(used), kinds.Find(used.Kind)!.Id, [], 0)
             {
                 Erasure = used.Parity == 0 ? default : new(4, used.Parity),
@@ -166,7 +166,7 @@ public sealed class GrowthLimitTests
 
         ShardId ShardOf(Used used) => new((ulong)Array.IndexOf(keyspaces, used) + 2);
 
-        HeldShard Held(Used used, ulong id) =>
+        ReplicaLoad Held(Used used, ulong id) =>
             new(ShardOf(used), used.Gib << 30, used.Leader == id) { RecentRate = used.Rate << 20 };
 
         NodeFacts FactsOf(ulong id) => new(

@@ -243,7 +243,7 @@ public sealed class SafetyModelTests
         ShardPlacements shard = Shard(1, 1, 1, 2, 3);
         shard = shard with
         {
-            Wanted = [shard.Wanted[0], .. shard.Wanted.Skip(1).Select(one => one with { Part = ReplicaPart.None })],
+            Desired = [shard.Desired[0], .. shard.Desired.Skip(1).Select(one => one with { Role = ReplicaRole.None })],
         };
         PlacementReport shrinking = facts.Placement with { Table = facts.Placement.Table.With(shard) };
 
@@ -256,15 +256,15 @@ public sealed class SafetyModelTests
         ReplicaFacts leaderless = Current with { HasLeader = false };
         SafetyFacts facts = Replica(Replica(Cluster(), 1, ShardId.First, leaderless), 2, ShardId.First, leaderless);
         ShardPlacements shard = Shard(1, 0, 1, 2, 3);
-        shard = shard with { Wanted = shard.Wanted.SetItem(0, shard.Wanted[0] with { Part = ReplicaPart.None }) };
+        shard = shard with { Desired = shard.Desired.SetItem(0, shard.Desired[0] with { Role = ReplicaRole.None }) };
         return facts with { Placement = facts.Placement with { Table = facts.Placement.Table.With(shard) } };
     }
 
     private static ShardPlacements Shard(ulong shard, int copies, params ulong[] members)
     {
         ImmutableArray<Placement> voters =
-            [.. members.Select(static id => new Placement(new(id), new(id), ReplicaPart.Voter))];
-        return new(new(shard), voters, new(1), voters, new(1)) { Copies = copies };
+            [.. members.Select(static id => new Placement(new(id), new(id), ReplicaRole.Voter))];
+        return new(new(shard), voters, new(1), voters, new(1)) { ReplicationFactor = copies };
     }
 
     private static SafetyFacts Holding(SafetyFacts facts, ErasureScheme code, params ulong[] holders) =>
@@ -285,7 +285,7 @@ public sealed class SafetyModelTests
         Reporting(facts, id, static one => one with { Damaged = [ShardId.First] });
 
     private static SafetyFacts Down(SafetyFacts facts, ulong id) =>
-        Reporting(Changing(facts, id, static one => one with { Silence = 1 }), id, static _ => null);
+        Reporting(Changing(facts, id, static one => one with { UnreachableMilliseconds = 1 }), id, static _ => null);
 
     // The sizes are in GiB, and the disk has 100.
     private static SafetyFacts Using(SafetyFacts facts, ulong id, long free, long shard) => Changing(

@@ -91,7 +91,7 @@ internal static class SocketProbes
             string answer = "";
             try
             {
-                answer = Encoding.Latin1.GetString(PeerInquiry.Ask(
+                answer = Encoding.Latin1.GetString(PeerInquiry.Query(
                     Open, new PeerAddress(NodeId.None, "127.0.0.1", port), question, Eventually.Deadline).Span);
             }
             catch (Exception e) when (e is IOException or SocketException or AuthenticationException)

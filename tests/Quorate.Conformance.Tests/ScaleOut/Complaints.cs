@@ -19,7 +19,7 @@ internal static class Complaints
     {
         foreach (HistoryOperation operation in history.Operations)
         {
-            if (operation.Completion is not { } end || end.Member("error") is not { ValueKind: JsonValueKind.String } error) { continue; }
+            if (operation.Completion is not { } end || end.GetField("error") is not { ValueKind: JsonValueKind.String } error) { continue; }
             bool isOfKill = operation.IsUnknown && kills.Any(kill => operation.Invoked - AfterKill <= kill && kill <= end.Time);
             if (!isOfKill && !error.GetString()!.Contains(Compacted, StringComparison.Ordinal)) { yield return $"{operation.Invoke}\n  {end}"; }
         }

@@ -52,7 +52,7 @@ internal sealed class ShardedTables(int count)
     {
         SlotRange slots = SlotsOf(parent);
         int slot = (slots.First + slots.Last + 1) / 2;
-        Assert.True(parent.Machine.CanSplit(slot));
+        Assert.True(parent.Machine.IsReadyToSplit(slot));
         var store = new CheckedStore(new TableMachine());
         foreach ((byte[] key, byte[] value) in parent.Machine.Split(slot, parent.Store)) { store.Put(key, value); }
         foreach ((byte[] key, byte[] value) in parent.Store.Records)

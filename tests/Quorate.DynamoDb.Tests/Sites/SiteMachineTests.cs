@@ -177,13 +177,13 @@ public sealed class SiteMachineTests
         var added = new TestSite(roster.Sites[2], roster, isAdded: true);
         A.Tend(roster);
         Exchange(A, added);
-        Assert.False(added.Harness.Machine.IsFilled);
+        Assert.False(added.Harness.Machine.IsCaughtUp);
         A.Pull(B);
         Assert.Equal(ReplyStatus.NotServing, A.Do(new WriteBatch([])).Status);
         Assert.False(A.Links.MayBeReplaced(A.Head));
         Exchange(A, B, added);
         Assert.All([B, added], static site => Assert.Equal((null, 20), (site.Get(1), site.Get(2))));
-        Assert.True(A.Links.MayBeReplaced(A.Head) && added.Harness.Machine.IsFilled);
+        Assert.True(A.Links.MayBeReplaced(A.Head) && added.Harness.Machine.IsCaughtUp);
     }
 
     [Theory]

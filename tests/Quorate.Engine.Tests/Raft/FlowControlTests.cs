@@ -115,15 +115,15 @@ public sealed class FlowControlTests
         bench.Drain();
         bench.Step(new AppendEntriesReply(bench.From(2, 1), false, new(0), LogPosition.Zero));
         Assert.Empty(To(2, bench));
-        Assert.Equal([new(2)], bench.Core.SnapshotsWanted);
+        Assert.Equal([new(2)], bench.Core.ReplicasNeedingSnapshot);
 
         bench.Core.SnapshotStarted(new(2), At(10, 1));
         Propose(bench, 1);
         Assert.Empty(To(2, bench));
-        Assert.Empty(bench.Core.SnapshotsWanted);
+        Assert.Empty(bench.Core.ReplicasNeedingSnapshot);
         bench.Core.ReportSnapshot(new(2), succeeded: false);
         bench.Step(new HeartbeatReply(bench.From(2, 1), 0));
-        Assert.Equal([new(2)], bench.Core.SnapshotsWanted);
+        Assert.Equal([new(2)], bench.Core.ReplicasNeedingSnapshot);
 
         bench.Core.SnapshotStarted(new(2), At(10, 1));
         bench.Accept(2, 10); // Its answer comes before the host's report.

@@ -35,7 +35,7 @@ public sealed class QuorumTests
         Memberships.ToArbitrary(), Gen.Choose(0, 5).ArrayOf(10).ToArbitrary(), static (membership, reached) =>
         {
             ulong expected = Enumerable.Range(0, 6).Where(index => Decides(membership, id => reached[id.Value] >= index)).Max(static index => (ulong)index);
-            return Quorum.Reached(membership, id => (ulong)reached[id.Value]) == expected;
+            return Quorum.QuorumValue(membership, id => (ulong)reached[id.Value]) == expected;
         }).Check(Config.QuickThrowOnFailure.WithReplay(20, 21).WithMaxTest(500));
 
     // Won if it is decided whatever the missing votes are; lost if it cannot be decided any more; pending between.
@@ -46,7 +46,7 @@ public sealed class QuorumTests
             bool evenIfAllRefuse = Decides(membership, id => votes[id.Value] == 1);
             bool ifAllGrant = Decides(membership, id => votes[id.Value] >= 0);
             VoteResult expected = evenIfAllRefuse ? VoteResult.Won : ifAllGrant ? VoteResult.Pending : VoteResult.Lost;
-            return Quorum.Votes(membership, id => votes[id.Value] switch { 1 => true, -1 => false, _ => null }) == expected;
+            return Quorum.Tally(membership, id => votes[id.Value] switch { 1 => true, -1 => false, _ => null }) == expected;
         }).Check(Config.QuickThrowOnFailure.WithReplay(20, 21).WithMaxTest(500));
 
     // Safety of membership changes: no set of replicas decides under the old membership while the rest decides under the new.

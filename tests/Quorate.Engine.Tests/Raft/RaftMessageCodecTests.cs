@@ -23,11 +23,11 @@ public sealed class RaftMessageCodecTests
             "07070102AC02" + "0807" + "0101" + "020102" + "0101" + "00" + "0103"
         },
         { new TimeoutNow(Header), "08070102AC02" },
-        { new TimeoutNow(Header) { Pins = true }, "0F070102AC02" },
+        { new TimeoutNow(Header) { PinsLeader = true }, "0F070102AC02" },
         { new TransferRequest(Header, new(9)), "09070102AC02" + "09" },
         { new ReadIndexRequest(Header, 200), "0A070102AC02" + "C801" },
         { new ReadIndexReply(Header, 200, new(6)), "0B070102AC02" + "C801" + "06" },
-        { new HoldsUncounted(Header, new(9)), "0E070102AC02" + "09" },
+        { new NonQuorumAck(Header, new(9)), "0E070102AC02" + "09" },
         { new Recall(Header, 200), "0C070102AC02" + "C801" },
         {
             new RecallReply(Header, 200, new(new(8), new(7)), new(6), new([new(1), new(2)], [new(1)], [], [new(3)], true)),
@@ -199,7 +199,7 @@ public sealed class RaftMessageCodecTests
                 6 => new InstallSnapshot(header, new(position, new(Ids(random), Ids(random), Ids(random), Ids(random), random.Chance(1, 2)))),
                 7 => new TimeoutNow(header),
                 8 => new TransferRequest(header, new(Number(random))),
-                13 => new HoldsUncounted(header, new(Number(random))),
+                13 => new NonQuorumAck(header, new(Number(random))),
                 11 => new Recall(header, random.Next()),
                 12 => new RecallReply(header, random.Next(), position, new(Number(random)), new(Ids(random), Ids(random), Ids(random), Ids(random), random.Chance(1, 2))),
                 9 => new ReadIndexRequest(header, random.Next()),

@@ -91,7 +91,7 @@ public sealed class RecallTests
         replica.Core.Step(new RecallReply(From(3, 5), 1, At(3, 5), new(0), Three));
         replica.Settle();
         Assert.Equal([new LogIndex(3)], replica.Outbox.OfType<AppendEntriesReply>().Where(static reply => reply.Accepted).Select(static reply => reply.Index));
-        Assert.Equal(new RecallOutcome(new(5), At(3, 5), At(3, 5), 0), replica.Core.Recalled);
+        Assert.Equal(new RecallOutcome(new(5), At(3, 5), At(3, 5), 0), replica.Core.RecallResult);
     }
 
     // Goal: what a replica took in while it asked is committed without a further write, though its word for it is lost and the third member is gone.
@@ -125,7 +125,7 @@ public sealed class RecallTests
         replica.Core.Step(new RecallReply(From(2, 8), 1, At(9, 4), new(0), Three));
         Assert.True(replica.Core.IsRecalling);
         replica.Core.Tick();
-        Assert.Equal(new RecallOutcome(new(8), At(9, 4), At(2, 3), 1), replica.Core.Recalled);
+        Assert.Equal(new RecallOutcome(new(8), At(9, 4), At(2, 3), 1), replica.Core.RecallResult);
         Assert.Equal((new Term(8), new ReplicaId(1)), (replica.Core.Status.Term, replica.Core.Status.Vote));
 
         // Whoever holds up to 9@4 is gone as well. But it may have been restarted, and ask for five timeouts itself: it must come first.
@@ -264,9 +264,9 @@ public sealed class RecallTests
     public void Promises_outlive_the_log()
     {
         var options = new RaftOptions();
-        RaftState blank = RaftState.Joining with { HardState = new(new(5), default, default), Incarnation = 1, Promised = At(9, 5) };
+        RaftState blank = RaftState.Joining with { HardState = new(new(5), default, default), Incarnation = 1, PermanentVoteFloor = At(9, 5) };
         var core = new RaftCore(TestReplica.Shard, new(1), options, blank, new Prng(1));
-        Assert.Equal(At(9, 5), core.AnswerRecall(new Recall(From(3, 5), 7)).Last);
+        Assert.Equal(At(9, 5), core.BuildRecallReply(new Recall(From(3, 5), 7)).Last);
         for (int tick = 0; tick < 20 * options.ElectionTicks; tick++) { core.Tick(); }
         Assert.False(IsElected(new RequestVote(From(3, 6), At(8, 5), false, true)));
         Assert.True(IsElected(new RequestVote(From(2, 7), At(9, 5), false, true)));
@@ -286,15 +286,15 @@ public sealed class RecallTests
     {
         var options = new RaftOptions();
         TestReplica replica = Started(options);
-        replica.Core.AskToBeSpared(77);
+        replica.Core.BeginDiscardCheck(77);
         for (int tick = 0; tick <= options.HeartbeatTicks; tick++) { replica.Core.Tick(); }
         Answer(2, At(2, 3));
         Answer(3, At(1, 3));
-        Assert.False(replica.Core.CanBeSpared);
+        Assert.False(replica.Core.CanBeDiscarded);
         Answer(3, At(2, 3));
-        Assert.True(replica.Core.CanBeSpared);
+        Assert.True(replica.Core.CanBeDiscarded);
         Answer(2, LogPosition.Zero);
-        Assert.False(replica.Core.CanBeSpared);
+        Assert.False(replica.Core.CanBeDiscarded);
 
         void Answer(int from, LogPosition last) => replica.Core.Step(new RecallReply(From(from, 3), 77, last, new(0), Three));
     }

@@ -12,7 +12,7 @@ public sealed class SleepTests
     public void A_leader_with_nothing_to_do_sleeps()
     {
         TestCluster cluster = Elected(new());
-        Assert.False(cluster[1].Core.TryFallAsleep(static _ => true)); // It has just been elected.
+        Assert.False(cluster[1].Core.TrySleepAsLeader(static _ => true)); // It has just been elected.
         Assert.True(FallsAsleep(cluster, static _ => true));
     }
 
@@ -35,10 +35,10 @@ public sealed class SleepTests
         TestCluster cluster = Elected(new());
         RaftCore follower = cluster[2].Core;
         var header = new MessageHeader(TestReplica.Shard, new(1), new(2), follower.Term);
-        Assert.True(follower.TryFollowIntoSleep(new(header, follower.Commit, Heartbeat.SleepRound)));
-        Assert.False(follower.TryFollowIntoSleep(new(header, follower.Commit.Next, Heartbeat.SleepRound)));
-        Assert.False(follower.TryFollowIntoSleep(new(header with { From = new(3) }, follower.Commit, Heartbeat.SleepRound)));
-        Assert.False(follower.TryFollowIntoSleep(new(header with { Term = follower.Term.Next }, follower.Commit, Heartbeat.SleepRound)));
+        Assert.True(follower.TrySleepAsFollower(new(header, follower.Commit, Heartbeat.SleepRound)));
+        Assert.False(follower.TrySleepAsFollower(new(header, follower.Commit.Next, Heartbeat.SleepRound)));
+        Assert.False(follower.TrySleepAsFollower(new(header with { From = new(3) }, follower.Commit, Heartbeat.SleepRound)));
+        Assert.False(follower.TrySleepAsFollower(new(header with { Term = follower.Term.Next }, follower.Commit, Heartbeat.SleepRound)));
     }
 
     private static TestCluster Elected(RaftOptions options)
@@ -55,7 +55,7 @@ public sealed class SleepTests
         for (int tick = 0; tick < 50; tick++)
         {
             cluster.Tick(1);
-            if (cluster[1].Core.TryFallAsleep(hears)) { return true; }
+            if (cluster[1].Core.TrySleepAsLeader(hears)) { return true; }
         }
 
         return false;

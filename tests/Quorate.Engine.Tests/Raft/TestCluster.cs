@@ -107,7 +107,7 @@ internal sealed class TestCluster
     /// <summary>The leader's host sends what followers lack.</summary>
     public void SendSnapshots(TestReplica leader)
     {
-        foreach (ReplicaId to in leader.Core.SnapshotsWanted)
+        foreach (ReplicaId to in leader.Core.ReplicasNeedingSnapshot)
         {
             SnapshotMeta snapshot = leader.Snapshot();
             leader.Core.SnapshotStarted(to, snapshot.Position);

@@ -246,12 +246,12 @@ public sealed class ThesisTests
         cluster.Add(new(2), Membership.Empty);
         Change(cluster[1].Core, JointTransition.Auto, (MembershipStep.AddVoter, 2));
         cluster.Settle();
-        Assert.Equal([new(2)], cluster[1].Core.SnapshotsWanted);
+        Assert.Equal([new(2)], cluster[1].Core.ReplicasNeedingSnapshot);
         Assert.Equal(LogIndex.Zero, cluster[2].Core.Status.LastIndex);
         cluster.SendSnapshots(cluster[1]);
         cluster.Settle();
         Assert.Equal(Membership.Of(new ReplicaId(1), new(2)), cluster[2].Core.Membership);
-        Assert.Empty(cluster[1].Core.SnapshotsWanted);
+        Assert.Empty(cluster[1].Core.ReplicasNeedingSnapshot);
     }
 
     [Fact]
@@ -306,7 +306,7 @@ public sealed class ThesisTests
             return false;
         };
         cluster.Tick(60);
-        cluster[2].Core.Step(cluster[1].Core.RefuseAsRemoved(asked!));
+        cluster[2].Core.Step(cluster[1].Core.RejectVoteAfterRemoval(asked!));
         cluster.Tick(60);
         Assert.Equal(Role.Leader, cluster[2].Core.Role);
     }
@@ -328,7 +328,7 @@ public sealed class ThesisTests
     {
         var bench = new Bench(options: Full);
         var request = new RequestVote(bench.From(9, 0), LogPosition.Zero, true, false);
-        Assert.False(bench.Core.RefuseAsRemoved(request).Granted);
+        Assert.False(bench.Core.RejectVoteAfterRemoval(request).Granted);
     }
 
     [Fact]

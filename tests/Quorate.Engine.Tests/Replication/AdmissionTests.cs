@@ -141,8 +141,8 @@ public sealed class AdmissionTests
         using NodeCore core = Open(host);
         Settle(core, host);
         var outcomes = new RequestOutcome?[3];
-        core.Propose(new Write(0, 0, outcome => outcomes[0] = outcome, CommandAdmission.HugeBytes));
-        core.Propose(new Write(0, 1, outcome => outcomes[1] = outcome, CommandAdmission.HugeBytes));
+        core.Propose(new Write(0, 0, outcome => outcomes[0] = outcome, CommandAdmission.HugeCommandBytes));
+        core.Propose(new Write(0, 1, outcome => outcomes[1] = outcome, CommandAdmission.HugeCommandBytes));
         core.Propose(new Write(0, 2, outcome => outcomes[2] = outcome));
         Settle(core, host);
         Assert.Equal([RequestOutcome.Done, RequestOutcome.TooBusy, RequestOutcome.Done], outcomes);
@@ -157,7 +157,7 @@ public sealed class AdmissionTests
         Settle(core, host);
         LogIndex before = core.StatusOf(Shard)!.Applied;
         core.DiskNearlyFull = true;
-        core.Place(new PlacementChange.Place(Shard, Self, ReplicaPart.Voter));
+        core.Place(new PlacementChange.Place(Shard, Self, ReplicaRole.Voter));
         Settle(core, host);
         Assert.True(core.StatusOf(Shard)!.Applied > before);
     }
@@ -203,7 +203,7 @@ public sealed class AdmissionTests
             Settle(core, host);
             while (host.Jobs.TryDequeue(out NodeJob? job))
             {
-                if (job.IsMerge) { merges.Add(job); }
+                if (job.IsCompaction) { merges.Add(job); }
                 else { Finish(core, job); }
             }
         }
@@ -279,7 +279,7 @@ public sealed class AdmissionTests
             guest.Identity = identity;
             core.Propose(guest);
             Settle(core, host);
-            Assert.Equal(1, guest.Copies);
+            Assert.Equal(1, guest.LeaderQueueReferences);
         }
 
         for (int tick = 1; tick <= 200; tick++)
@@ -289,7 +289,7 @@ public sealed class AdmissionTests
         }
 
         Assert.Equal([RequestOutcome.Unknown, RequestOutcome.Done], outcomes);
-        Assert.Equal([0, 0], guests.Select(static guest => guest.Copies));
+        Assert.Equal([0, 0], guests.Select(static guest => guest.LeaderQueueReferences));
     }
 
     // Goal: a node that was started again takes writes at once, however much of its log is still to be applied.
@@ -330,7 +330,7 @@ public sealed class AdmissionTests
             WriteMemoryBytes = writeMemoryBytes,
             Machines = static (shard, id) => TestKinds.Catalog.Create(id, shard),
             Engine = new() { MemTableBytes = memTableBytes, Level0Files = level0Files },
-            SlowedWriteBytes = slowedBytes,
+            ThrottledBytesPerSecond = slowedBytes,
             MaxEntryBytes = 1,
             DedupeEntries = disk is null ? 10_000 : 20,
         };

@@ -35,7 +35,8 @@ public sealed class AgreedClockTests
 
         Assert.All(_members, static member => Assert.True(member.Clock.IsConfirmed));
         Assert.All(_members, static member => Assert.InRange(member.Clock.Offset - member.Offset, -Tick, Tick));
-        Assert.All(_members, member => Assert.InRange(Present - member.Clock.Reached, 0, TimeoutTicks * Tick));
+        Assert.All(
+            _members, member => Assert.InRange(Present - member.Clock.MajorityReachedTime, 0, TimeoutTicks * Tick));
     }
 
     [Fact]
@@ -97,14 +98,14 @@ public sealed class AgreedClockTests
         AgreedClock clock = _members[0].Clock;
         Assert.True(clock.IsStarting);
         Run(1);
-        Assert.Equal((false, false, 0L), (clock.IsStarting, clock.IsConfirmed, clock.Reached));
+        Assert.Equal((false, false, 0L), (clock.IsStarting, clock.IsConfirmed, clock.MajorityReachedTime));
     }
 
     [Fact]
     public void Members_of_an_earlier_release_are_not_asked()
     {
         Create(Day, 0, 0);
-        _members[0].Clock.Tick(Present + Day, _steady, mayAsk: false);
+        _members[0].Clock.Tick(Present + Day, _steady, canPoll: false);
         Assert.Empty(_questions);
         Assert.Equal(Present + Day, _members[0].Clock.Now);
     }
@@ -123,17 +124,17 @@ public sealed class AgreedClockTests
             _steady += Tick;
             foreach (Member member in _members.Where(static member => !member.IsDown))
             {
-                member.Clock.Tick(Present + member.Offset, _steady, mayAsk: true);
+                member.Clock.Tick(Present + member.Offset, _steady, canPoll: true);
             }
 
             foreach ((Member from, Member to, long asked) in arrived)
             {
-                if (!to.IsDown && to.Clock.AnswerTo(asked) is { } answer) { from.Clock.Heard(to.Self, answer); }
+                if (!to.IsDown && to.Clock.AnswerTo(asked) is { } answer) { from.Clock.OnAnswer(to.Self, answer); }
             }
         }
     }
 
-    private sealed class Member : IClockSurroundings
+    private sealed class Member : IClockEnvironment
     {
         private readonly AgreedClockTests _all;
 
@@ -157,9 +158,9 @@ public sealed class AgreedClockTests
 
         public void Restart() => Clock = new(this, Tick, TimeoutTicks);
 
-        public bool Hears(NodeId voter) => !Find(voter).IsDown;
+        public bool IsReachable(NodeId voter) => !Find(voter).IsDown;
 
-        public void Ask(NodeId voter, long steady) => _all._questions.Add((this, Find(voter), steady));
+        public void SendPoll(NodeId voter, long monotonic) => _all._questions.Add((this, Find(voter), monotonic));
 
         private Member Find(NodeId node) => _all._members[(int)node.Value - 1];
     }

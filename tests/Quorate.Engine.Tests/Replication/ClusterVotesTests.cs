@@ -49,8 +49,8 @@ public sealed class ClusterVotesTests
     [Fact]
     public void Of_few_members_all_vote()
     {
-        ImmutableArray<Placement> members = [.. Members(5), new(new(6), new(6), ReplicaPart.Learner)];
-        Assert.Equal(members, ClusterVotes.Wanted(members, static _ => false, static _ => false, new ZoneRules([]), []));
+        ImmutableArray<Placement> members = [.. Members(5), new(new(6), new(6), ReplicaRole.Learner)];
+        Assert.Equal(members, ClusterVotes.DesiredRoles(members, static _ => false, static _ => false, new ZoneRules([]), []));
     }
 
     // Goal: who is to lead gets a vote, in place of one of the others.
@@ -58,12 +58,12 @@ public sealed class ClusterVotesTests
     public void Who_is_to_lead_votes()
     {
         ImmutableArray<Placement> members = Members(9);
-        ImmutableArray<Placement> wanted = ClusterVotes.Wanted(members, static replica => replica.Value <= 5, static _ => true, new ZoneRules([]), [members[0], members[7]]);
-        Assert.Equal([1UL, 2, 3, 4, 8], wanted.Where(static member => member.Part == ReplicaPart.Voter).Select(static member => member.Node.Value));
+        ImmutableArray<Placement> wanted = ClusterVotes.DesiredRoles(members, static replica => replica.Value <= 5, static _ => true, new ZoneRules([]), [members[0], members[7]]);
+        Assert.Equal([1UL, 2, 3, 4, 8], wanted.Where(static member => member.Role == ReplicaRole.Voter).Select(static member => member.Node.Value));
     }
 
     private static HashSet<ReplicaId> Choose(ImmutableArray<Placement> members, HashSet<ReplicaId> votes, HashSet<NodeId> unfit, ImmutableArray<MemberTraits> traits) =>
-        [.. ClusterVotes.Wanted(members, votes.Contains, member => !unfit.Contains(member.Node), new ZoneRules(traits), []).Where(static member => member.Part == ReplicaPart.Voter).Select(static member => member.Replica)];
+        [.. ClusterVotes.DesiredRoles(members, votes.Contains, member => !unfit.Contains(member.Node), new ZoneRules(traits), []).Where(static member => member.Role == ReplicaRole.Voter).Select(static member => member.Replica)];
 
-    private static ImmutableArray<Placement> Members(int count) => [.. Enumerable.Range(1, count).Select(static node => new Placement(new((ulong)node), new((ulong)node), ReplicaPart.Voter))];
+    private static ImmutableArray<Placement> Members(int count) => [.. Enumerable.Range(1, count).Select(static node => new Placement(new((ulong)node), new((ulong)node), ReplicaRole.Voter))];
 }

@@ -29,11 +29,12 @@ public sealed class FrameTests
     public void An_entry_has_the_bytes_that_DESIGN_shows()
     {
         var writer = new ByteWriter();
-        EntryPayload.Begin(writer, HybridTime.FromUnixMilliseconds(1), elapsed: 300, due: 5, FeatureLevel.ApplyLimits, count: 1);
-        EntryPayload.Add(writer, new(7, 1, new(2), new byte[] { 0xAB }));
+        EntryPayload.WriteHeader(writer, HybridTime.FromUnixMilliseconds(1), elapsed: 300, timerTime: 5, FeatureLevel.ApplyLimits, count: 1);
+        EntryPayload.WriteCommand(writer, new(7, 1, new(2), new byte[] { 0xAB }));
         Assert.Equal("030000010000000000" + "AC02" + "05" + "01" + "01" + "0700000000000000" + "0102" + "01AB", Convert.ToHexString(writer.Written));
         var reader = new EntryPayload.Reader(writer.Written);
-        Assert.Equal((1L, 300L, 5L, 1), (reader.Stamp.UnixMilliseconds, reader.Elapsed, reader.Due, reader.Level));
+        Assert.Equal(
+            (1L, 300L, 5L, 1), (reader.Stamp.UnixMilliseconds, reader.Elapsed, reader.TimerTime, reader.Level));
         Assert.True(reader.TryNext(out ulong session, out ulong sequence, out LogIndex first, out ReadOnlySpan<byte> command));
         Assert.Equal((7UL, 1UL, new LogIndex(2), "AB"), (session, sequence, first, Convert.ToHexString(command)));
         Assert.False(reader.TryNext(out _, out _, out _, out _));
@@ -46,7 +47,7 @@ public sealed class FrameTests
         {
             var command = new QueuedCommand(7, 1UL << bit, new((1UL << bit) - 1), new byte[bit * bit * 8]);
             var writer = new ByteWriter();
-            EntryPayload.Add(writer, command);
+            EntryPayload.WriteCommand(writer, command);
             Assert.Equal(writer.Length, EntryPayload.SizeOf(command));
         }
     }
@@ -56,8 +57,8 @@ public sealed class FrameTests
     public void An_entry_of_the_first_level_has_the_bytes_of_the_first_release()
     {
         var writer = new ByteWriter();
-        EntryPayload.Begin(writer, HybridTime.FromUnixMilliseconds(1), elapsed: 300, due: 5, FeatureLevel.First, count: 1);
-        EntryPayload.Add(writer, new(7, 1, new(2), new byte[] { 0xAB }));
+        EntryPayload.WriteHeader(writer, HybridTime.FromUnixMilliseconds(1), elapsed: 300, timerTime: 5, FeatureLevel.First, count: 1);
+        EntryPayload.WriteCommand(writer, new(7, 1, new(2), new byte[] { 0xAB }));
         Assert.Equal("020000010000000000" + "AC02" + "05" + "01" + "0700000000000000" + "0102" + "01AB", Convert.ToHexString(writer.Written));
         Assert.Equal(FeatureLevel.First, new EntryPayload.Reader(writer.Written).Level);
     }
@@ -66,7 +67,7 @@ public sealed class FrameTests
     public void An_entry_of_a_level_beyond_this_build_stops_it()
     {
         var writer = new ByteWriter();
-        EntryPayload.Begin(writer, HybridTime.FromUnixMilliseconds(1), elapsed: 0, due: 0, FeatureLevel.Newest + 1, count: 0);
+        EntryPayload.WriteHeader(writer, HybridTime.FromUnixMilliseconds(1), elapsed: 0, timerTime: 0, FeatureLevel.Newest + 1, count: 0);
         InvariantException stop = Assert.Throws<InvariantException>(() => new EntryPayload.Reader(writer.Written).Remaining);
         Assert.Contains("use the newer one", stop.Message, StringComparison.Ordinal);
     }
@@ -146,7 +147,8 @@ public sealed class FrameTests
         var writer = new ByteWriter();
         PeerFrame.AddForward(writer, new(9), [new(1, 2, new(3), new byte[40])], FeatureLevel.Newest);
         PeerFrame.AddOrderedForward(
-            writer, new(new(9), new(4), 1, 1), [new(1, 3, new(3), new byte[9]) { After = 2 }], FeatureLevel.Newest);
+            writer, new(new(9), new(4), 1, 1), [new(1, 3, new(3), new byte[9]) { Predecessor = 2 }],
+            FeatureLevel.Newest);
         PeerFrame.AddOffer(writer, new(new(9), 1, new(1), new(2), new(3), 7, default, [("a", 1)], new byte[20]));
         byte[] good = writer.ToArray();
         for (int run = 0; run < 20_000; run++)

@@ -18,21 +18,21 @@ public sealed class GroupChangeTests
         {
             var random = new Prng(seed);
             Placement[] before = [.. Some(random, 0, 7)];
-            Placement[] staying = [.. before.Where(_ => random.Chance(2, 3)).Select(placement => placement with { Part = PartOf(random) })];
+            Placement[] staying = [.. before.Where(_ => random.Chance(2, 3)).Select(placement => placement with { Role = PartOf(random) })];
             ImmutableArray<Placement> wanted =
             [
-                .. before.Except(staying).Where(placement => staying.All(other => other.Replica != placement.Replica)).Select(static placement => placement with { Part = ReplicaPart.None }),
+                .. before.Except(staying).Where(placement => staying.All(other => other.Replica != placement.Replica)).Select(static placement => placement with { Role = ReplicaRole.None }),
                 .. staying, .. Some(random, 100, 4),
             ];
-            if (wanted.All(static placement => placement.Part != ReplicaPart.Voter)) { continue; }
-            var now = Membership.Empty with { Voters = Ids(before, ReplicaPart.Voter), Learners = Ids(before, ReplicaPart.Learner) };
-            int fewest = Math.Min(now.Voters.Length, Ids(wanted, ReplicaPart.Voter).Length);
+            if (wanted.All(static placement => placement.Role != ReplicaRole.Voter)) { continue; }
+            var now = Membership.Empty with { Voters = Ids(before, ReplicaRole.Voter), Learners = Ids(before, ReplicaRole.Learner) };
+            int fewest = Math.Min(now.Voters.Length, Ids(wanted, ReplicaRole.Voter).Length);
             int steps = 0;
             while (!IsDone(now, wanted))
             {
                 Assert.True(++steps < 50, $"seed {seed}: {string.Join(' ', now.Voters)} does not become {string.Join(' ', wanted)}");
-                wanted = wanted.RemoveAll(placement => placement.Part == ReplicaPart.None && !now.Contains(placement.Replica)); // The map is told.
-                GroupChange? change = GroupChange.Next(now, wanted, _ => random.Chance(1, 2), static _ => false, isSettled: true);
+                wanted = wanted.RemoveAll(placement => placement.Role == ReplicaRole.None && !now.Contains(placement.Replica)); // The map is told.
+                GroupChange? change = GroupChange.Next(now, wanted, _ => random.Chance(1, 2), static _ => false, isStable: true);
                 if (change is null) { continue; }
                 Assert.DoesNotContain(change.Steps, step => step.Step == MembershipStep.Remove && now.IsVoter(step.Replica));
                 Assert.Null(MembershipRules.Apply(now, new(change.Steps, JointTransition.Auto, default), out Membership next));
@@ -41,7 +41,7 @@ public sealed class GroupChangeTests
                 now = next;
             }
 
-            Assert.Null(GroupChange.Next(now, wanted, static _ => true, static _ => false, isSettled: true));
+            Assert.Null(GroupChange.Next(now, wanted, static _ => true, static _ => false, isStable: true));
         }
     }
 
@@ -50,11 +50,11 @@ public sealed class GroupChangeTests
     public void A_replica_is_replaced_in_one_change()
     {
         var now = Membership.Of(new ReplicaId(1), new ReplicaId(2), new ReplicaId(3)) with { Learners = [new(4)] };
-        ImmutableArray<Placement> wanted = [At(1, ReplicaPart.Voter), At(2, ReplicaPart.Voter), At(3, ReplicaPart.None), At(4, ReplicaPart.Voter)];
-        Assert.Null(GroupChange.Next(now, wanted, static _ => false, static _ => false, isSettled: true));
+        ImmutableArray<Placement> wanted = [At(1, ReplicaRole.Voter), At(2, ReplicaRole.Voter), At(3, ReplicaRole.None), At(4, ReplicaRole.Voter)];
+        Assert.Null(GroupChange.Next(now, wanted, static _ => false, static _ => false, isStable: true));
         Assert.Equal(
             [(MembershipStep.AddVoter, new(4)), (MembershipStep.AddLearner, new(3))],
-            GroupChange.Next(now, wanted, static _ => true, static _ => false, isSettled: true)!.Steps);
+            GroupChange.Next(now, wanted, static _ => true, static _ => false, isStable: true)!.Steps);
     }
 
     // Goal: a newcomer that is called off does not cost the vote of the one in whose place it was to come, before the map has heard of it.
@@ -62,10 +62,10 @@ public sealed class GroupChangeTests
     public void A_group_does_not_shrink_while_a_newcomer_is_called_off()
     {
         var now = Membership.Of(new ReplicaId(1), new ReplicaId(2), new ReplicaId(3));
-        ImmutableArray<Placement> wanted = [At(1, ReplicaPart.Voter), At(2, ReplicaPart.Voter), At(3, ReplicaPart.None), At(4, ReplicaPart.None)];
-        Assert.Equal([(MembershipStep.Remove, new(4))], GroupChange.Next(now with { Learners = [new(4)] }, wanted, static _ => true, static id => id.Value == 4, isSettled: true)!.Steps);
-        Assert.Null(GroupChange.Next(now, wanted, static _ => true, static id => id.Value == 4, isSettled: true));
-        Assert.Equal([(MembershipStep.AddLearner, new(3))], GroupChange.Next(now, wanted[..3], static _ => true, static _ => false, isSettled: true)!.Steps);
+        ImmutableArray<Placement> wanted = [At(1, ReplicaRole.Voter), At(2, ReplicaRole.Voter), At(3, ReplicaRole.None), At(4, ReplicaRole.None)];
+        Assert.Equal([(MembershipStep.Remove, new(4))], GroupChange.Next(now with { Learners = [new(4)] }, wanted, static _ => true, static id => id.Value == 4, isStable: true)!.Steps);
+        Assert.Null(GroupChange.Next(now, wanted, static _ => true, static id => id.Value == 4, isStable: true));
+        Assert.Equal([(MembershipStep.AddLearner, new(3))], GroupChange.Next(now, wanted[..3], static _ => true, static _ => false, isStable: true)!.Steps);
     }
 
     // Goal: nobody waits for the successor of a replica whose node has left the cluster; but one that can vote must be left.
@@ -73,9 +73,9 @@ public sealed class GroupChangeTests
     public void Who_has_left_the_cluster_is_let_go_at_once()
     {
         var now = Membership.Of(new ReplicaId(1), new ReplicaId(2)) with { Learners = [new(3)] };
-        ImmutableArray<Placement> wanted = [At(1, ReplicaPart.Voter), At(2, ReplicaPart.None), At(3, ReplicaPart.Voter)];
-        Assert.Equal([(MembershipStep.AddLearner, new(2))], GroupChange.Next(now, wanted, static _ => false, static id => id.Value == 2, isSettled: true)!.Steps);
-        Assert.Null(GroupChange.Next(now, [At(1, ReplicaPart.None), At(2, ReplicaPart.None), At(3, ReplicaPart.Voter)], static _ => false, static _ => true, isSettled: true));
+        ImmutableArray<Placement> wanted = [At(1, ReplicaRole.Voter), At(2, ReplicaRole.None), At(3, ReplicaRole.Voter)];
+        Assert.Equal([(MembershipStep.AddLearner, new(2))], GroupChange.Next(now, wanted, static _ => false, static id => id.Value == 2, isStable: true)!.Steps);
+        Assert.Null(GroupChange.Next(now, [At(1, ReplicaRole.None), At(2, ReplicaRole.None), At(3, ReplicaRole.Voter)], static _ => false, static _ => true, isStable: true));
     }
 
     // Goal: who has lost its vote is removed only once the others know that on their disks.
@@ -83,20 +83,20 @@ public sealed class GroupChangeTests
     public void A_learner_stays_until_its_demotion_is_known()
     {
         var now = Membership.Of(new ReplicaId(1)) with { Learners = [new(2)] };
-        ImmutableArray<Placement> wanted = [At(1, ReplicaPart.Voter), At(2, ReplicaPart.None)];
-        Assert.Null(GroupChange.Next(now, wanted, static _ => true, static _ => true, isSettled: false));
-        Assert.Equal([(MembershipStep.Remove, new(2))], GroupChange.Next(now, wanted, static _ => true, static _ => true, isSettled: true)!.Steps);
+        ImmutableArray<Placement> wanted = [At(1, ReplicaRole.Voter), At(2, ReplicaRole.None)];
+        Assert.Null(GroupChange.Next(now, wanted, static _ => true, static _ => true, isStable: false));
+        Assert.Equal([(MembershipStep.Remove, new(2))], GroupChange.Next(now, wanted, static _ => true, static _ => true, isStable: true)!.Steps);
     }
 
     // Goal: who left the cluster right before the map began is in no list, and keeps its replicas until their groups have let them go.
     [Fact]
     public void Who_left_before_the_map_began_keeps_its_vote()
     {
-        ImmutableArray<Placement> members = [At(1, ReplicaPart.Voter)];
+        ImmutableArray<Placement> members = [At(1, ReplicaRole.Voter)];
         PlacementTable table = PlacementTable.Empty.With(new(ShardId.First, members, new(1), [], LogIndex.Zero)).WithNext(new(1UL << 32));
         var map = new ShardMap(ShardId.Cluster, KeyspaceList.Empty, table, members, new(1));
-        Assert.False(map.IsDoneWith(new(3), ShardId.First, new(3), hasLeft: false));
-        Assert.True(map.IsDoneWith(new(3), ShardId.First, new(3), hasLeft: true));
+        Assert.False(map.MayDiscard(new(3), ShardId.First, new(3), hasLeft: false));
+        Assert.True(map.MayDiscard(new(3), ShardId.First, new(3), hasLeft: true));
     }
 
     // Goal: a first voter that is to leave before its node has heard of it is created all the same, and not forgotten while it could be created again.
@@ -104,32 +104,33 @@ public sealed class GroupChangeTests
     public void A_first_voter_is_there_until_the_map_drops_it()
     {
         var shard = new ShardId(2);
-        ImmutableArray<Placement> members = [At(1, ReplicaPart.Voter), At(2, ReplicaPart.Voter), At(3, ReplicaPart.Voter)];
+        ImmutableArray<Placement> members = [At(1, ReplicaRole.Voter), At(2, ReplicaRole.Voter), At(3, ReplicaRole.Voter)];
         KeyspaceList keyspaces = KeyspaceList.Empty.With(new Keyspace("a", shard, Machine: 1, [new(new(1), new(1)), new(new(2), new(2))], QuotaBytes: 0));
-        ShardPlacements placed = new(shard, [At(1, ReplicaPart.Voter), At(2, ReplicaPart.None), At(3, ReplicaPart.None)], new(1), [], LogIndex.Zero);
+        ShardPlacements placed = new(shard, [At(1, ReplicaRole.Voter), At(2, ReplicaRole.None), At(3, ReplicaRole.None)], new(1), [], LogIndex.Zero);
         var map = new ShardMap(ShardId.Cluster, keyspaces, PlacementTable.Empty.With(placed).WithNext(new(1UL << 32)), members, new(1));
-        Assert.Equal(new ReplicaId(2), map.ReplicaOn(new(2), shard));
-        Assert.False(map.IsDoneWith(new(2), shard, new(2), hasLeft: true));
-        Assert.Equal(ReplicaId.None, map.ReplicaOn(new(3), shard)); // Who comes later has no vote before it is there.
+        Assert.Equal(new ReplicaId(2), map.ReplicaToCreateOn(new(2), shard));
+        Assert.False(map.MayDiscard(new(2), shard, new(2), hasLeft: true));
+        // Who comes later has no vote before it is there.
+        Assert.Equal(ReplicaId.None, map.ReplicaToCreateOn(new(3), shard));
 
         ShardMap removed = map with { Members = [members[0]] };
-        ShardMap dropped = map with { Placements = map.Placements!.With(placed with { Wanted = [members[0]] }) };
-        Assert.All([removed, dropped], later => Assert.Equal((ReplicaId.None, true), (later.ReplicaOn(new(2), shard), later.IsDoneWith(new(2), shard, new(2), hasLeft: true))));
+        ShardMap dropped = map with { Placements = map.Placements!.With(placed with { Desired = [members[0]] }) };
+        Assert.All([removed, dropped], later => Assert.Equal((ReplicaId.None, true), (later.ReplicaToCreateOn(new(2), shard), later.MayDiscard(new(2), shard, new(2), hasLeft: true))));
     }
 
-    private static Placement At(ulong id, ReplicaPart part) => new(new(id), new(id), part);
+    private static Placement At(ulong id, ReplicaRole part) => new(new(id), new(id), part);
 
-    private static ReplicaPart PartOf(Prng random) => random.Chance(4, 5) ? ReplicaPart.Voter : ReplicaPart.Learner;
+    private static ReplicaRole PartOf(Prng random) => random.Chance(4, 5) ? ReplicaRole.Voter : ReplicaRole.Learner;
 
     private static IEnumerable<Placement> Some(Prng random, ulong after, int most)
     {
         int count = after == 0 ? 1 + random.Below(most) : random.Below(most);
-        return Enumerable.Range(1, count).Select(i => At(after + (ulong)i, after == 0 && i == 1 ? ReplicaPart.Voter : PartOf(random))).ToArray();
+        return Enumerable.Range(1, count).Select(i => At(after + (ulong)i, after == 0 && i == 1 ? ReplicaRole.Voter : PartOf(random))).ToArray();
     }
 
-    private static ImmutableArray<ReplicaId> Ids(IEnumerable<Placement> placements, ReplicaPart part) =>
-        [.. placements.Where(placement => placement.Part == part).Select(static placement => placement.Replica).Order()];
+    private static ImmutableArray<ReplicaId> Ids(IEnumerable<Placement> placements, ReplicaRole part) =>
+        [.. placements.Where(placement => placement.Role == part).Select(static placement => placement.Replica).Order()];
 
     private static bool IsDone(Membership now, ImmutableArray<Placement> wanted) =>
-        !now.IsJoint && now.Voters.SequenceEqual(Ids(wanted, ReplicaPart.Voter)) && now.Learners.SequenceEqual(Ids(wanted, ReplicaPart.Learner));
+        !now.IsJoint && now.Voters.SequenceEqual(Ids(wanted, ReplicaRole.Voter)) && now.Learners.SequenceEqual(Ids(wanted, ReplicaRole.Learner));
 }

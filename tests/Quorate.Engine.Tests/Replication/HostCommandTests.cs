@@ -10,7 +10,7 @@ namespace Quorate.Engine.Tests.Replication;
 /// <summary>Commands that the replicas of a shard give each other: what they make of the comparison that all of them keep.</summary>
 public sealed class HostCommandTests
 {
-    private static readonly ImmutableArray<ReplicaPlace> Voters = [new(new(1), new(11)), new(new(2), new(12)), new(new(3), new(13))];
+    private static readonly ImmutableArray<ReplicaLocation> Voters = [new(new(1), new(11)), new(new(2), new(12)), new(new(3), new(13))];
 
     [Fact]
     public void A_majority_decides_who_is_wrong()
@@ -18,21 +18,21 @@ public sealed class HostCommandTests
         StateCheck check = Begin(7);
         check = Report(check, 7, 3, 0xBAD);
         check = Report(check, 7, 1, 0xA);
-        Assert.Null(check.Agreed);
+        Assert.Null(check.MajorityHash);
         check = Report(check, 7, 2, 0xA);
-        Assert.Equal(0xAUL, check.Agreed);
-        Assert.Equal([new StateReport(new(3), 1, 0xBAD)], check.Wrong);
-        Assert.False(check.EndsInDoubt);
+        Assert.Equal(0xAUL, check.MajorityHash);
+        Assert.Equal([new StateReport(new(3), 1, 0xBAD)], check.DivergentReports);
+        Assert.False(check.BecameUndecided);
     }
 
     [Fact]
     public void Only_the_report_after_which_nobody_can_tell_ends_in_doubt()
     {
         StateCheck check = Report(Report(Begin(7), 7, 1, 0xA), 7, 2, 0xB);
-        Assert.False(check.EndsInDoubt);
+        Assert.False(check.BecameUndecided);
         check = Report(check, 7, 3, 0xC);
-        Assert.True(check.EndsInDoubt);
-        Assert.False(Report(check, 7, 4, 0xD).EndsInDoubt); // A learner.
+        Assert.True(check.BecameUndecided);
+        Assert.False(Report(check, 7, 4, 0xD).BecameUndecided); // A learner.
     }
 
     [Fact]
@@ -61,12 +61,12 @@ public sealed class HostCommandTests
         frozen.Put([0x10, 1], "frozen"u8);
         ReadOnlyMemory<byte> adopt = HostCommand.Adopt(frozen, [0x10], [0x11]);
         var store = new CheckedStore(Catalog.Cluster.Create());
-        ClusterRecordsPlace kept = HostCommand.Apply(adopt.Span, Voters, ClusterRecordsPlace.InitiallyOf(ShardId.Cluster), store);
+        ClusterRecordsLocation kept = HostCommand.Apply(adopt.Span, Voters, ClusterRecordsLocation.InitialFor(ShardId.Cluster), store);
         Assert.Equal(ClusterRecordsState.Kept, kept.State);
         Assert.True(store.TryGet([0x10, 1], out ReadOnlySpan<byte> value) && value.SequenceEqual("frozen"u8));
 
         store.Put([0x10, 1], "changed"u8);
-        ClusterRecordsPlace after = HostCommand.Apply(adopt.Span, Voters, kept, store);
+        ClusterRecordsLocation after = HostCommand.Apply(adopt.Span, Voters, kept, store);
         Assert.True(store.TryGet([0x10, 1], out value) && value.SequenceEqual("changed"u8));
         Assert.Same(kept, after);
     }
@@ -81,7 +81,7 @@ public sealed class HostCommandTests
             byte[] command = HostCommand.Split(step).ToArray();
             SplitStep read = HostCommand.ReadSplit(command)!;
             Assert.Equal((step, 2), (read with { Nodes = step.Nodes }, read.Nodes.Length));
-            Assert.Equal(kind == SplitStepKind.Split, HostCommand.IsSplit(command));
+            Assert.Equal(kind == SplitStepKind.Split, HostCommand.NeedsOwnEntry(command));
             for (int length = 1; length < command.Length; length++) { Assert.Null(HostCommand.ReadSplit(command.AsSpan(0, length))); }
             Assert.Null(HostCommand.ReadSplit([.. command, 0]));
         }
@@ -96,20 +96,21 @@ public sealed class HostCommandTests
     [Fact]
     public void Changes_of_placements_are_read_as_they_were_written()
     {
-        ImmutableArray<Placement> members = [new(new(1), new(11), ReplicaPart.Voter), new(new(1UL << 40), new(12), ReplicaPart.Learner)];
+        ImmutableArray<Placement> members = [new(new(1), new(11), ReplicaRole.Voter), new(new(1UL << 40), new(12), ReplicaRole.Learner)];
         var report = new PlacementChange.Report(new(300), new(7), members, new(8));
-        var place = new PlacementChange.Place(new(300), new(12), ReplicaPart.None);
+        var place = new PlacementChange.Place(new(300), new(12), ReplicaRole.None);
         var read = Assert.IsType<PlacementChange.Report>(HostCommand.ReadPlacementChange(HostCommand.ReportMembers(report).Span, [], FeatureLevel.Newest));
         Assert.Equal(report with { Members = read.Members }, read);
         Assert.Equal(members, read.Members);
         Assert.Equal(place, HostCommand.ReadPlacementChange(HostCommand.Place(place).Span, [], FeatureLevel.Newest));
-        Assert.Equal(new PlacementChange.Cluster(members, Begins: true), HostCommand.ReadPlacementChange(HostCommand.BeginPlacements.Span, members, FeatureLevel.Newest));
+        Assert.Equal(new PlacementChange.Cluster(members, ActivatesMap: true), HostCommand.ReadPlacementChange(HostCommand.BeginPlacements.Span, members, FeatureLevel.Newest));
         var move = new PlacementChange.Move(new(300), new(7), To: new(12), From: NodeId.None);
         Assert.Equal(move, HostCommand.ReadPlacementChange(HostCommand.Move(move).Span, [], FeatureLevel.Copies));
         Assert.Null(HostCommand.ReadPlacementChange(HostCommand.Move(move).Span, [], FeatureLevel.Placements));
         var told = new PlacementChange.Describe(new(12), "north/1", 70);
-        Assert.Equal(told, HostCommand.ReadPlacementChange(HostCommand.Describe(told).Span, [], FeatureLevel.Copies));
-        foreach (byte[] command in new[] { HostCommand.Move(move).ToArray(), HostCommand.Describe(told).ToArray(), HostCommand.ReportMembers(report).ToArray(), HostCommand.Place(place).ToArray(), HostCommand.BeginPlacements.ToArray() })
+        Assert.Equal(
+            told, HostCommand.ReadPlacementChange(HostCommand.DescribeMember(told).Span, [], FeatureLevel.Copies));
+        foreach (byte[] command in new[] { HostCommand.Move(move).ToArray(), HostCommand.DescribeMember(told).ToArray(), HostCommand.ReportMembers(report).ToArray(), HostCommand.Place(place).ToArray(), HostCommand.BeginPlacements.ToArray() })
         {
             for (int length = 1; length < command.Length; length++) { Assert.Null(HostCommand.ReadPlacementChange(command.AsSpan(0, length), members, FeatureLevel.Newest)); }
             Assert.Null(HostCommand.ReadPlacementChange([.. command, 0], members, FeatureLevel.Newest));
@@ -141,7 +142,7 @@ public sealed class HostCommandTests
 
     private static StateCheck Apply(ReadOnlySpan<byte> command, StateCheck check)
     {
-        Assert.True(HostCommand.Is(command));
+        Assert.True(HostCommand.IsHostCommand(command));
         return HostCommand.Apply(command, new(1_000), Voters, check)!;
     }
 }

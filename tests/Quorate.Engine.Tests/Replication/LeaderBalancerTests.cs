@@ -10,14 +10,14 @@ public sealed class LeaderBalancerTests
 {
     private static readonly Dictionary<string, Func<NodeFacts, NodeFacts>> Unfit = new()
     {
-        ["silent"] = static one => one with { Silence = 1 },
+        ["silent"] = static one => one with { UnreachableMilliseconds = 1 },
         ["in maintenance"] = static one => one with { Mode = MemberMode.Maintenance },
         ["a learner"] = static one => one with { IsVoter = false },
         ["standing by"] = static one => one with { Traits = one.Traits with { Standby = StandbyRole.Standby } },
         ["being demoted"] = static one => one with { Traits = one.Traits with { Standby = StandbyRole.Demoting } },
         ["full"] = static one => one with { Load = one.Load! with { Pressure = 1000 } },
         ["lagging"] = static one => Holding(one, static held => held with { IsUnready = true }),
-        ["partly cut off"] = static one => Holding(one, static held => held with { Unheard = 1 }),
+        ["partly cut off"] = static one => Holding(one, static held => held with { UnreachablePeers = 1 }),
     };
 
     private readonly Dictionary<ShardId, ulong> _leaders = [];
@@ -80,14 +80,14 @@ public sealed class LeaderBalancerTests
     [Fact]
     public void A_report_keeps_the_state_of_each_replica()
     {
-        HeldShard[] held =
+        ReplicaLoad[] held =
         [
             new(new(1), 5, true) { IsPinned = true, RecentRate = 1 << 20 },
-            new(new(2), 5, false) { IsUnready = true, Unheard = 99 },
+            new(new(2), 5, false) { IsUnready = true, UnreachablePeers = 99 },
         ];
         var bytes = new ByteWriter();
         new NodeLoad(0, 0, 0, [.. held]).Write(bytes);
-        Assert.Equal<HeldShard>(held, NodeLoad.Read(bytes.Written)!.Shards);
+        Assert.Equal<ReplicaLoad>(held, NodeLoad.Read(bytes.Written)!.Shards);
     }
 
     private static KeyspaceList Sharded(params ulong[] shards) => KeyspaceList.Empty.With(
@@ -99,7 +99,7 @@ public sealed class LeaderBalancerTests
     private static NodeFacts Described(NodeFacts member, string zone = "", long weight = 1) =>
         member with { Traits = new(member.Node, zone, weight) };
 
-    private static NodeFacts Holding(NodeFacts member, Func<HeldShard, HeldShard> change) =>
+    private static NodeFacts Holding(NodeFacts member, Func<ReplicaLoad, ReplicaLoad> change) =>
         member with { Load = member.Load! with { Shards = [.. member.Load.Shards.Select(change)] } };
 
     // Follows the plans to their end, and returns how many shards each member leads.
@@ -108,7 +108,7 @@ public sealed class LeaderBalancerTests
         ImmutableArray<Placement> on =
         [
             .. from id in Enumerable.Range(1, members)
-               select new Placement(new((ulong)id), new((ulong)id), ReplicaPart.Voter),
+               select new Placement(new((ulong)id), new((ulong)id), ReplicaRole.Voter),
         ];
         PlacementTable table = PlacementTable.Empty;
         for (ulong id = 1; id <= (ulong)shards; id++)
@@ -131,7 +131,7 @@ public sealed class LeaderBalancerTests
         NodeFacts FactsOf(NodeId node) => new(new(node, "", 1))
         {
             IsVoter = true,
-            Load = new(0, 0, 0, [.. table.All.Select(shard => new HeldShard(shard.Shard, 0, Leads(node, shard)))]),
+            Load = new(0, 0, 0, [.. table.All.Select(shard => new ReplicaLoad(shard.Shard, 0, Leads(node, shard)))]),
         };
     }
 }

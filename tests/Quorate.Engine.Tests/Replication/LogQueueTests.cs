@@ -43,7 +43,7 @@ public sealed class LogQueueTests
 
     private static LogBatch Batch(int loop, bool isSystem = false)
     {
-        LogBatch batch = new LogLane(host: null!, loop, isSystem).Open; // The lane submits nothing.
+        LogBatch batch = new LogLane(host: null!, loop, isSystem).OpenBatch; // The lane submits nothing.
         batch.Records.AddForget(ShardId.First);
         return batch;
     }
@@ -51,7 +51,7 @@ public sealed class LogQueueTests
     private static List<LogBatch> Take(LogQueue queue)
     {
         var taken = new List<LogBatch>();
-        queue.Take(taken);
+        queue.DequeueForSync(taken);
         return taken;
     }
 }

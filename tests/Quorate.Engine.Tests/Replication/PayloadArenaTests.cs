@@ -8,7 +8,7 @@ namespace Quorate.Engine.Tests.Replication;
 
 public sealed class PayloadArenaTests
 {
-    private readonly PayloadPool _spare = new(overwrites: true);
+    private readonly PayloadPool _spare = new(poisonsFreedChunks: true);
 
     // Goal: whatever is proposed, refused and forgotten, in whatever sizes, an entry that the log has is never overwritten.
     [Theory]
@@ -24,7 +24,7 @@ public sealed class PayloadArenaTests
         for (int step = 0; step < 20_000; step++)
         {
             string text = $"{step}:{new string('x', random.Below(random.Chance(1, 20) ? 7_000 : 300))}";
-            Memory<byte> payload = room.Place(text.Length);
+            Memory<byte> payload = room.Allocate(text.Length);
             Encoding.ASCII.GetBytes(text, payload.Span);
             if (random.Chance(1, 10)) { continue; } // Refused.
             if (random.Chance(1, 50) && last > 3)
@@ -33,7 +33,7 @@ public sealed class PayloadArenaTests
                 log = new(log.Where(entry => entry.Index.Value <= last));
             }
 
-            room.Keep(new LogIndex(++last));
+            room.Commit(new LogIndex(++last));
             log.Enqueue((new LogIndex(last), payload, text));
             if (!random.Chance(1, 100)) { continue; }
             bool isAsleep = random.Chance(1, 4);
@@ -44,8 +44,8 @@ public sealed class PayloadArenaTests
                 log.Dequeue();
             }
 
-            if (isAsleep) { room.Rest(through); }
-            else { room.Forget(through); }
+            if (isAsleep) { room.FreeAllThrough(through); }
+            else { room.FreeThrough(through); }
             foreach ((_, ReadOnlyMemory<byte> kept, string expected) in log) { Assert.Equal(expected, Encoding.ASCII.GetString(kept.Span)); }
         }
     }
@@ -62,9 +62,9 @@ public sealed class PayloadArenaTests
         {
             for (int i = 0; i < entries; i++)
             {
-                room.Place(bytes);
-                room.Keep(new LogIndex(++index));
-                if (index % 100 == 0) { room.Forget(new LogIndex(index - 50)); }
+                room.Allocate(bytes);
+                room.Commit(new LogIndex(++index));
+                if (index % 100 == 0) { room.FreeThrough(new LogIndex(index - 50)); }
             }
         }
 
@@ -75,8 +75,8 @@ public sealed class PayloadArenaTests
     [Fact]
     public void A_piece_of_a_new_size_replaces_spare_ones()
     {
-        for (int i = 0; i < 10; i++) { _spare.Give(new byte[100]); }
-        Assert.Equal(250, _spare.Take(250).Length);
+        for (int i = 0; i < 10; i++) { _spare.Return(new byte[100]); }
+        Assert.Equal(250, _spare.Rent(250).Length);
         Assert.Equal(7, _spare.Count);
     }
 
@@ -84,23 +84,23 @@ public sealed class PayloadArenaTests
     public void A_server_does_not_write_to_a_freed_piece()
     {
         byte[] piece = new byte[100];
-        new PayloadPool(overwrites: false).Give(piece);
+        new PayloadPool(poisonsFreedChunks: false).Return(piece);
         Assert.Equal(new byte[100], piece);
     }
 
     [Fact]
     public void Pieces_that_nobody_needs_are_let_go()
     {
-        for (int i = 0; i < 10; i++) { _spare.Give(new byte[100]); }
+        for (int i = 0; i < 10; i++) { _spare.Return(new byte[100]); }
         _spare.Trim(); // They came since the last time.
         Assert.Equal(10, _spare.Count);
-        byte[][] taken = [_spare.Take(100), _spare.Take(100), _spare.Take(100)];
+        byte[][] taken = [_spare.Rent(100), _spare.Rent(100), _spare.Rent(100)];
         Assert.All(taken[0], static value => Assert.Equal(0xDD, value));
-        Array.ForEach(taken, _spare.Give);
+        Array.ForEach(taken, _spare.Return);
         _spare.Trim();
         Assert.Equal(3, _spare.Count);
         _spare.Trim();
         Assert.Equal(0, _spare.Count);
-        Assert.DoesNotContain(_spare.Take(100), taken, ReferenceEqualityComparer.Instance);
+        Assert.DoesNotContain(_spare.Rent(100), taken, ReferenceEqualityComparer.Instance);
     }
 }

@@ -14,9 +14,13 @@ public sealed class PeerDirectoriesTests
     {
         var disk = new SimDisk();
         var peers = new PeerDirectories(disk);
-        for (ulong node = 1; node <= 1_500; node++) { Assert.True(peers.IsSame(new NodeId(node), directory: node)); }
+        for (ulong node = 1; node <= 1_500; node++)
+        {
+            Assert.True(peers.VerifyOrRecord(new NodeId(node), directory: node));
+        }
+
         peers = new PeerDirectories(disk);
         Assert.True(peers.Known.ContainsKey(new NodeId(1_500)));
-        Assert.False(peers.IsSame(new NodeId(1), directory: 2));
+        Assert.False(peers.VerifyOrRecord(new NodeId(1), directory: 2));
     }
 }

@@ -48,7 +48,7 @@ public sealed class PlacementPlanTests
     public void A_learner_does_not_take_the_place_of_a_drained_voter()
     {
         ImmutableArray<Placement> replicas =
-            [new(new(1), new(1), ReplicaPart.Voter), new(new(2), new(2), ReplicaPart.Learner)];
+            [new(new(1), new(1), ReplicaRole.Voter), new(new(2), new(2), ReplicaRole.Learner)];
         PlacementTable table = PlacementTable.Empty.With(new(ShardId.First, replicas, new(1), replicas, new(1)));
         ImmutableArray<NodeFacts> members =
         [
@@ -65,10 +65,11 @@ public sealed class PlacementPlanTests
         var cluster = new PlannedCluster(members: 5, shards: 1, copies: 3);
         cluster.Settle();
         ShardPlacements shard = cluster.Table.All.Single();
-        NodeId[] holders = PlanDraft.HoldersOf(shard);
+        NodeId[] holders = PlanDraft.HostsOf(shard);
         cluster.Leave(holders[0]);
         foreach (NodeFacts other in cluster.Report().Nodes.Where(member => !holders.Contains(member.Node))) { cluster.Silence(other.Node); }
-        Assert.Empty((cluster.Report() with { Table = cluster.Table.With(shard with { Copies = 0 }) }).Plan.Steps);
+        Assert.Empty(
+            (cluster.Report() with { Table = cluster.Table.With(shard with { ReplicationFactor = 0 }) }).Plan.Steps);
     }
 
     // Goal: who comes to a balanced cluster gets its share, about 1/N of all, and nothing else moves.
@@ -108,8 +109,8 @@ public sealed class PlacementPlanTests
             PlacementTable table = PlacementTable.Empty;
             for (ulong id = 1; id <= 12; id++)
             {
-                ImmutableArray<Placement> on = [new(new(100 + id), new(id <= 6 ? 1UL : 2), ReplicaPart.Voter)];
-                table = table.With(new(new(id), on, new(1), on, new(1)) { Copies = 1 });
+                ImmutableArray<Placement> on = [new(new(100 + id), new(id <= 6 ? 1UL : 2), ReplicaRole.Voter)];
+                table = table.With(new(new(id), on, new(1), on, new(1)) { ReplicationFactor = 1 });
             }
 
             return PlacementPlan.Make(
@@ -117,7 +118,7 @@ public sealed class PlacementPlanTests
                 [.. new ulong[] { 1, 2 }.Select(node => new NodeFacts(new MemberTraits(new(node), "", 1))
                 {
                     IsVoter = true,
-                    Load = new(0, 0, 0, [.. table.All.Where(shard => shard.On(new(node)) is not null).Select(shard => new HeldShard(shard.Shard, 1_000_000, true) { WriteRate = node == 1 ? pace : 0 })]),
+                    Load = new(0, 0, 0, [.. table.All.Where(shard => shard.DesiredOn(new(node)) is not null).Select(shard => new ReplicaLoad(shard.Shard, 1_000_000, true) { WriteRate = node == 1 ? pace : 0 })]),
                 })],
                 new(),
                 ImmutableHashSet<ShardId>.Empty).Steps;
@@ -137,8 +138,8 @@ public sealed class PlacementPlanTests
         cluster.Lose(new(2));
         plan = cluster.Plan();
         ShardPlacements first = cluster.Table.Find(plan.Steps[0].Shard)!;
-        Assert.Contains(first.Wanted, static placement => placement.Node.Value == 1);
-        Assert.Contains(first.Wanted, static placement => placement.Node.Value == 2);
+        Assert.Contains(first.Desired, static placement => placement.Node.Value == 1);
+        Assert.Contains(first.Desired, static placement => placement.Node.Value == 2);
         cluster.Lose(new(3));
         plan = cluster.Plan();
         Assert.True(plan.IsOutage);
@@ -183,7 +184,7 @@ public sealed class PlacementPlanTests
         Assert.Empty(cluster.Plan().Steps);
         cluster.Leave(new(2));
         cluster.Settle();
-        Assert.All(cluster.Table.All, static shard => Assert.Equal("1 3 4 5", string.Join(" ", PlanDraft.HoldersOf(shard).Select(static node => node.Value).Order())));
+        Assert.All(cluster.Table.All, static shard => Assert.Equal("1 3 4 5", string.Join(" ", PlanDraft.HostsOf(shard).Select(static node => node.Value).Order())));
     }
 
     // Goal: who takes no writes gets nothing to lead, though it is below its share.
@@ -192,7 +193,11 @@ public sealed class PlacementPlanTests
     {
         ImmutableArray<Placement> on = Voters(3);
         PlacementTable table = PlacementTable.Empty;
-        for (ulong id = 1; id <= 12; id++) { table = table.With(new(new(id), on, new(1), on, new(1)) { Copies = 3 }); }
+        for (ulong id = 1; id <= 12; id++)
+        {
+            table = table.With(new(new(id), on, new(1), on, new(1)) { ReplicationFactor = 3 });
+        }
+
         Assert.Contains(LeadersWith(pressure: 0), static step => step.To.Value == 3);
         Assert.Empty(LeadersWith(pressure: 1000));
 
@@ -202,7 +207,7 @@ public sealed class PlacementPlanTests
             [.. on.Select(one => new NodeFacts(new MemberTraits(one.Node, "", 1))
             {
                 IsVoter = true,
-                Load = new(0, 0, one.Node.Value == 3 ? pressure : 0, [.. table.All.Select(shard => new HeldShard(shard.Shard, 0, 1 + (shard.Shard.Value % 2) == one.Node.Value))]),
+                Load = new(0, 0, one.Node.Value == 3 ? pressure : 0, [.. table.All.Select(shard => new ReplicaLoad(shard.Shard, 0, 1 + (shard.Shard.Value % 2) == one.Node.Value))]),
             })],
             new(),
             ImmutableHashSet<ShardId>.Empty).Leaders;
@@ -213,11 +218,11 @@ public sealed class PlacementPlanTests
     public void Who_leaves_is_not_taken_from_a_bare_majority()
     {
         ImmutableArray<Placement> on = Voters(5);
-        PlacementTable table = PlacementTable.Empty.With(new(new(1), on, new(1), on, new(1)) { Copies = 3 });
+        PlacementTable table = PlacementTable.Empty.With(new(new(1), on, new(1), on, new(1)) { ReplicationFactor = 3 });
         ImmutableArray<NodeFacts> nodes = [.. on.Select(static one => new NodeFacts(new MemberTraits(one.Node, "", 1))
         {
             IsVoter = true,
-            Silence = one.Node.Value is 2 or 3 ? 5_000 : 0,
+            UnreachableMilliseconds = one.Node.Value is 2 or 3 ? 5_000 : 0,
             Mode = one.Node.Value == 4 ? MemberMode.Leaving : MemberMode.Full,
             Load = new(0, 0, 0, []),
         })];
@@ -231,11 +236,11 @@ public sealed class PlacementPlanTests
     {
         ImmutableArray<Placement> on = Voters(5);
         ImmutableArray<Placement> three = [.. on.Take(3)];
-        PlacementTable table = PlacementTable.Empty.With(new(new(1), on, new(1), on, new(1))).With(new(new(2), three, new(2), three, new(1)) { Copies = 3 });
+        PlacementTable table = PlacementTable.Empty.With(new(new(1), on, new(1), on, new(1))).With(new(new(2), three, new(2), three, new(1)) { ReplicationFactor = 3 });
         ImmutableArray<NodeFacts> nodes = [.. on.Select(static one => new NodeFacts(new MemberTraits(one.Node, "", 1))
         {
             IsVoter = true,
-            Silence = one.Node.Value is 3 or 4 ? 900_000 : 0,
+            UnreachableMilliseconds = one.Node.Value is 3 or 4 ? 900_000 : 0,
             IsLost = one.Node.Value is 3 or 4,
             Load = new(0, 0, 0, []),
         })];
@@ -244,5 +249,5 @@ public sealed class PlacementPlanTests
         Assert.Equal(new NodeId(5), Assert.Single(plan.Steps).To);
     }
 
-    private static ImmutableArray<Placement> Voters(int count) => [.. Enumerable.Range(1, count).Select(static node => new Placement(new((ulong)node), new((ulong)node), ReplicaPart.Voter))];
+    private static ImmutableArray<Placement> Voters(int count) => [.. Enumerable.Range(1, count).Select(static node => new Placement(new((ulong)node), new((ulong)node), ReplicaRole.Voter))];
 }

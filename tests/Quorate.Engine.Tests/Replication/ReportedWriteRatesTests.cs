@@ -19,11 +19,11 @@ public sealed class ReportedWriteRatesTests
         Assert.Equal(16 << 20, Told(16 << 20, minute: 9));
         Assert.Equal(16 << 20, Told(1 << 20, minute: 18));
         Assert.Equal(1 << 20, Told(1 << 20, minute: 19));
-        paces.Forget(19 * 60_000);
+        paces.RemoveExpired(19 * 60_000);
         Assert.Equal(1 << 20, Told(0, minute: 20));
-        paces.Forget(29 * 60_000);
+        paces.RemoveExpired(29 * 60_000);
         Assert.Equal(0, Told(0, minute: 20));
 
-        long Told(long pace, int minute) => Assert.Single(paces.Kept(new NodeLoad(0, 0, 0, [new(Shard, 1_000, true) { WriteRate = pace }]), minute * 60_000L).Shards).WriteRate;
+        long Told(long pace, int minute) => Assert.Single(paces.WithRetainedRate(new NodeLoad(0, 0, 0, [new(Shard, 1_000, true) { WriteRate = pace }]), minute * 60_000L).Shards).WriteRate;
     }
 }

@@ -27,7 +27,7 @@ public sealed class SessionTableTests
                     model[command] = index;
                 }
 
-                if (index % 50 == 0 && index > 100) { table.ForgetThrough(new(index - 100)); }
+                if (index % 50 == 0 && index > 100) { table.PruneThrough(new(index - 100)); }
             }
         }
     }

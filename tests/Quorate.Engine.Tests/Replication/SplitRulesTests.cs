@@ -52,11 +52,11 @@ public sealed class SplitRulesTests
     {
         Func<NodeFacts, NodeFacts>[] troubles =
         [
-            static member => member with { Silence = 1 },
+            static member => member with { UnreachableMilliseconds = 1 },
             static member => member with { Mode = MemberMode.Leaving },
             static member => member with { Mode = MemberMode.Maintenance },
             static member => member with { Load = null },
-            static member => member with { Load = member.Load! with { Pressure = PlacementPlan.Refuses } },
+            static member => member with { Load = member.Load! with { Pressure = PlacementPlan.RefusalPressure } },
             static member => member with { Load = member.Load! with { TotalBytes = 9000, FreeBytes = 1999 } },
             static member => member with
             {
@@ -78,11 +78,11 @@ public sealed class SplitRulesTests
     {
         PlacementReport report = Report(Sharded(), [Large]);
         ShardPlacements placed = report.Table.Find(Large.Shard)!;
-        Assert.Null(NextWith(placed with { Wanted = placed.Wanted.Add(Voter(4)) }));
+        Assert.Null(NextWith(placed with { Desired = placed.Desired.Add(Voter(4)) }));
 
-        report = report with { Nodes = report.Nodes.SetItem(3, report.Nodes[3] with { Silence = 1 }) };
+        report = report with { Nodes = report.Nodes.SetItem(3, report.Nodes[3] with { UnreachableMilliseconds = 1 }) };
         Assert.NotNull(NextWith(placed));
-        Assert.Null(NextWith(report.Table.Find(new(2))! with { Wanted = [Voter(4)], Members = [Voter(4)] }));
+        Assert.Null(NextWith(report.Table.Find(new(2))! with { Desired = [Voter(4)], Members = [Voter(4)] }));
 
         Assert.Null(Next(Sharded(), [Large], static member => member with
         {
@@ -151,19 +151,19 @@ public sealed class SplitRulesTests
     [Fact]
     public void A_growth_needs_room_and_reachable_members()
     {
-        Keyspace whole = Sharded() with { Groups = [], WantedShards = 2, ConvertedPercent = 100 };
+        Keyspace whole = Sharded() with { Groups = [], TargetShardCount = 2, ConvertedPercent = 100 };
         PlacementReport report = Report(whole, []);
         PlacementReport tight = With(static one => one with { Load = new(4000, 2000, 0, one.Load!.Shards) });
-        Assert.Null(GrowthRules.Objection(tight, whole, rewritesRows: false));
-        Assert.Matches("disk space", GrowthRules.Objection(tight, whole, rewritesRows: true));
-        Assert.Null(GrowthRules.Objection(report, whole with { QuotaBytes = 2200 }, rewritesRows: true));
-        Assert.Matches("--quota-bytes", GrowthRules.Objection(report, whole with { QuotaBytes = 2000 }, true));
+        Assert.Null(GrowthRules.ReasonNotToStart(tight, whole, rewritesRows: false));
+        Assert.Matches("disk space", GrowthRules.ReasonNotToStart(tight, whole, rewritesRows: true));
+        Assert.Null(GrowthRules.ReasonNotToStart(report, whole with { QuotaBytes = 2200 }, rewritesRows: true));
+        Assert.Matches("--quota-bytes", GrowthRules.ReasonNotToStart(report, whole with { QuotaBytes = 2000 }, true));
 
-        PlacementReport silent = With(static one => one with { Silence = 5000 });
-        Assert.Null(GrowthRules.Obstacle(report, whole));
-        Assert.Null(GrowthRules.Obstacle(silent, whole with { ConvertedPercent = 50 }));
-        Assert.Matches("member 2 is unreachable", GrowthRules.Obstacle(silent, whole));
-        Assert.Matches("member b is unreachable", GrowthRules.Obstacle(silent, whole, static _ => "b"));
+        PlacementReport silent = With(static one => one with { UnreachableMilliseconds = 5000 });
+        Assert.Null(GrowthRules.BlockingReason(report, whole));
+        Assert.Null(GrowthRules.BlockingReason(silent, whole with { ConvertedPercent = 50 }));
+        Assert.Matches("member 2 is unreachable", GrowthRules.BlockingReason(silent, whole));
+        Assert.Matches("member b is unreachable", GrowthRules.BlockingReason(silent, whole, static _ => "b"));
 
         PlacementReport With(Func<NodeFacts, NodeFacts> change) =>
             report with { Nodes = report.Nodes.SetItem(1, change(report.Nodes[1])) };
@@ -178,7 +178,7 @@ public sealed class SplitRulesTests
         AutoSplit = Policy,
     };
 
-    private static Placement Voter(int member) => new(new((ulong)member), new((ulong)member), ReplicaPart.Voter);
+    private static Placement Voter(int member) => new(new((ulong)member), new((ulong)member), ReplicaRole.Voter);
 
     private static SplitProposal? Next(
         Keyspace keyspace, ImmutableArray<SplitProposal> proposals, Func<NodeFacts, NodeFacts>? change = null)
@@ -206,8 +206,8 @@ public sealed class SplitRulesTests
 
         NodeFacts Member(NodeId id)
         {
-            IEnumerable<HeldShard> held = table.All.Where(shard => shard.On(id) is not null)
-                .Select(shard => new HeldShard(shard.Shard, 1000, IsLeader: id.Value == 1));
+            IEnumerable<ReplicaLoad> held = table.All.Where(shard => shard.DesiredOn(id) is not null)
+                .Select(shard => new ReplicaLoad(shard.Shard, 1000, IsLeader: id.Value == 1));
             return new(new(id, "", 1))
             {
                 IsVoter = true,

@@ -23,8 +23,8 @@ public sealed class WriteRatesTests
         written = 0;
         Assert.Equal(told, Pass(minutes: 1, bytesPerSecond: 1_000_000));
         Assert.Equal(0, Pass(minutes: 120, bytesPerSecond: 0));
-        paces.Keep(new HashSet<ShardId>());
-        Assert.Equal(0, paces.Of(Shard, written + 1_000_000_000, milliseconds + 1));
+        paces.RetainOnly(new HashSet<ShardId>());
+        Assert.Equal(0, paces.Update(Shard, written + 1_000_000_000, milliseconds + 1));
 
         long Pass(int minutes, long bytesPerSecond)
         {
@@ -33,7 +33,7 @@ public sealed class WriteRatesTests
             {
                 written += 5 * bytesPerSecond;
                 milliseconds += 5_000;
-                pace = paces.Of(Shard, written, milliseconds);
+                pace = paces.Update(Shard, written, milliseconds);
             }
 
             return pace;

@@ -15,20 +15,20 @@ public class KeyValueCheckTests
 {
     private readonly KeyValueHarness _kv = new() { Voters = [new(new(1), new(11)), new(new(2), new(12)), new(new(3), new(13))] };
 
-    private StateCheck Last => _kv.Machine.OldChecks!.Last!;
+    private StateCheck Last => _kv.Machine.LegacyChecks!.Last!;
 
     [Fact]
     public void A_majority_decides_who_is_wrong_as_soon_as_it_is_there()
     {
         Begin();
         Report(3, 0xBAD);
-        Assert.Null(Last.Agreed);
+        Assert.Null(Last.MajorityHash);
         Report(1, 0xA);
-        Assert.Null(Last.Agreed);
+        Assert.Null(Last.MajorityHash);
         Assert.False(Last.IsUndecided);
         Report(2, 0xA);
-        Assert.Equal(0xAUL, Last.Agreed);
-        Assert.Equal([3UL], Last.Wrong.Select(report => report.Replica.Value));
+        Assert.Equal(0xAUL, Last.MajorityHash);
+        Assert.Equal([3UL], Last.DivergentReports.Select(report => report.Replica.Value));
         Assert.Empty(KvQueries.Alarms(_kv.Writer));
     }
 
@@ -38,9 +38,9 @@ public class KeyValueCheckTests
         Begin();
         Report(1, 0xA);
         Report(2, 0xA);
-        Assert.Empty(Last.Wrong);
+        Assert.Empty(Last.DivergentReports);
         Report(3, 0xBAD, generation: 7);
-        Assert.Equal(new StateReport(new(3), 7, 0xBAD), Assert.Single(Last.Wrong));
+        Assert.Equal(new StateReport(new(3), 7, 0xBAD), Assert.Single(Last.DivergentReports));
     }
 
     [Fact]
@@ -49,10 +49,10 @@ public class KeyValueCheckTests
         Begin();
         Report(4, 0xBAD);
         Report(1, 0xBAD);
-        Assert.Null(Last.Agreed);
+        Assert.Null(Last.MajorityHash);
         Report(2, 0xA);
         Report(3, 0xA);
-        Assert.Equal([4UL, 1UL], Last.Wrong.Select(report => report.Replica.Value));
+        Assert.Equal([4UL, 1UL], Last.DivergentReports.Select(report => report.Replica.Value));
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public class KeyValueCheckTests
         Assert.Empty(KvQueries.Alarms(_kv.Writer));
         Report(3, 0xC);
         Assert.True(Last.IsUndecided);
-        Assert.Empty(Last.Wrong);
+        Assert.Empty(Last.DivergentReports);
         Assert.Equal([new(0, KvAlarmType.Corrupt)], KvQueries.Alarms(_kv.Writer));
         Assert.Equal("Corrupt@1", _kv.Do(Put("a")));
 
@@ -85,7 +85,7 @@ public class KeyValueCheckTests
         _kv.Voters = _kv.Voters[..1];
         Begin();
         Report(1, 0xA);
-        Assert.Equal(0xAUL, Last.Agreed);
+        Assert.Equal(0xAUL, Last.MajorityHash);
     }
 
     [Fact]
@@ -119,7 +119,7 @@ public class KeyValueCheckTests
         // A record that is damaged in a way that checksums do not see is as good as none.
         _kv.Writer.Put([0x0C], [1, 2, 3]);
         _kv.Machine.Open(_kv.Writer);
-        Assert.Null(_kv.Machine.OldChecks!.Last);
+        Assert.Null(_kv.Machine.LegacyChecks!.Last);
         Begin();
         Assert.Equal(3, Last.Voters.Length);
     }
@@ -136,7 +136,7 @@ public class KeyValueCheckTests
         Begin();
         Report(1, 0xA);
         Report(2, 0xA);
-        Assert.Equal(0xAUL, Last.Agreed);
+        Assert.Equal(0xAUL, Last.MajorityHash);
     }
 
     [Theory]
@@ -184,12 +184,13 @@ public class KeyValueCheckTests
 
     private LogIndex Begin()
     {
-        Assert.Equal("noted", _kv.ApplyBytes(_kv.Machine.OldChecks!.Begin().Span) is KvReply.CheckNoted ? "noted" : "");
+        Assert.Equal(
+            "noted", _kv.ApplyBytes(_kv.Machine.LegacyChecks!.Begin().Span) is KvReply.CheckNoted ? "noted" : "");
         return Last.At;
     }
 
     private void Report(ulong replica, ulong hash, int generation = 1) =>
-        _kv.ApplyBytes(_kv.Machine.OldChecks!.Report(Last.At, new(new(replica), generation, hash)).Span);
+        _kv.ApplyBytes(_kv.Machine.LegacyChecks!.Report(Last.At, new(new(replica), generation, hash)).Span);
 
     private void Fill()
     {

@@ -217,7 +217,7 @@ public class KeyValueCodecTests
                 reply.Clear();
                 KvCommand.EncodePut(payload, key, value);
                 machine.Apply(new CommittedCommand(new LogIndex(1), default, payload.Written), store, reply);
-                machine.Finish(store);
+                machine.FlushBufferedWrites(store);
             }
         }
 

@@ -62,7 +62,7 @@ public class KeyValueDumpTests
             KvRestore.Rules.Add(dump.Key, dump.Value, live);
         }
 
-        while (!KvRestore.Rules.Derive(new(1, -1, 0), clock: 2 * Day, live)) { }
+        while (!KvRestore.Rules.BuildDerivedState(new(1, -1, 0), clock: 2 * Day, live)) { }
         Assert.NotNull(ClientOutcomes.Find(live, prefix, id, since: 2 * Day));
         KvRestore.Rules.Discard(live);
         Assert.Null(ClientOutcomes.Find(live, prefix, id, since: 0));

@@ -72,7 +72,7 @@ public class KeyValueKeyspaceTests
     public void The_list_survives_a_restart()
     {
         Assert.Same(KeyspaceList.Empty, _kv.Machine.Keyspaces);
-        ImmutableArray<ReplicaPlace> voters = [new(new(5), new(6)), new(new(7), new(8))];
+        ImmutableArray<ReplicaLocation> voters = [new(new(5), new(6)), new(new(7), new(8))];
         Apply(new KvCommand.KeyspaceCreate("b", 9), voters);
         Apply(new KvCommand.KeyspaceCreate("a", 0), voters);
         Apply(new KvCommand.KeyspaceCreate("c", 0), voters);
@@ -159,19 +159,19 @@ public class KeyValueKeyspaceTests
     public void Changes_are_told_where_somebody_has_said_so()
     {
         _kv.Do(new KvCommand.KeyspaceCreate("a", 0));
-        Assert.Empty(_kv.Machine.Keyspaces.Told);
+        Assert.Empty(_kv.Machine.Keyspaces.CdcKeyspaces);
         ulong before = _kv.Hash;
         Assert.Equal("keyspace 1, quota 0@1", _kv.Do(new KvCommand.KeyspaceTell("default", IsTold: true)));
         Assert.Equal("keyspace 2, quota 0@1", _kv.Do(new KvCommand.KeyspaceTell("a", IsTold: true)));
         Assert.Equal("KeyspaceNotFound@1", _kv.Do(new KvCommand.KeyspaceTell("b", IsTold: true)));
         Assert.NotEqual(before, _kv.Hash);
         _kv.Do(new KvCommand.KeyspaceUpdate("a", 7));
-        foreach (KeyspaceList list in new[] { _kv.Machine.Keyspaces, KeyspaceBook.ReadAll(_kv.Writer) }) { Assert.Equal(["a", "default"], list.Told); }
+        foreach (KeyspaceList list in new[] { _kv.Machine.Keyspaces, KeyspaceBook.ReadAll(_kv.Writer) }) { Assert.Equal(["a", "default"], list.CdcKeyspaces); }
         _kv.Do(new KvCommand.KeyspaceDelete("a"));
         _kv.Do(new KvCommand.KeyspaceCreate("a", 0));
-        Assert.Equal(["default"], KeyspaceBook.ReadAll(_kv.Writer).Told);
+        Assert.Equal(["default"], KeyspaceBook.ReadAll(_kv.Writer).CdcKeyspaces);
         _kv.Do(new KvCommand.KeyspaceTell("default", IsTold: false));
-        Assert.Empty(KeyspaceBook.ReadAll(_kv.Writer).Told);
+        Assert.Empty(KeyspaceBook.ReadAll(_kv.Writer).CdcKeyspaces);
     }
 
     // Goal: members of an older build never meet the record.
@@ -214,12 +214,12 @@ public class KeyValueKeyspaceTests
         return _kv.Machine.UrgencyOf(payload.Written);
     }
 
-    private void Apply(KvCommand command, ImmutableArray<ReplicaPlace> voters)
+    private void Apply(KvCommand command, ImmutableArray<ReplicaLocation> voters)
     {
         (ByteWriter payload, ByteWriter reply) = (new(), new());
         command.Encode(payload);
         _kv.Machine.Apply(new CommittedCommand(new LogIndex(1), default, payload.Written, voters: voters), _kv.Writer, reply);
-        _kv.Machine.Finish(_kv.Writer);
+        _kv.Machine.FlushBufferedWrites(_kv.Writer);
     }
 
     private static string Hex(Action<ByteWriter> encode)

@@ -59,15 +59,15 @@ public class KeyValueOnEngineTests
                     Assert.True(expected == Text(KvQueries.Range(view, query)), $"seed {seed}, step {step}, {query}: not {expected}");
                 }
 
-                if (seed % 2 == 0 && step % 20 == 0) { engine.LookForGarbage(true, isShortOfSpace: true); }
+                if (seed % 2 == 0 && step % 20 == 0) { engine.CheckForGarbage(true, isShortOfSpace: true); }
                 if (prng.Chance(1, 3)) { compactions += RunJobs(engine, most: prng.Below(4)); }
                 if (!prng.Chance(1, 200)) { continue; }
 
                 engine.RequestFlush();
                 switch (prng.Below(3))
                 {
-                    case 0: engine.RequestCompaction(); break;
-                    case 1: engine.RequestReclaim(); break;
+                    case 0: engine.RequestCompactAll(); break;
+                    case 1: engine.RequestFullCompaction(); break;
                     default: break;
                 }
 
@@ -89,7 +89,7 @@ public class KeyValueOnEngineTests
     }
 
     private static StorageEngine Open(SimDisk disk, IStateMachine machine) =>
-        StorageEngine.Open(disk, "shard", Tiny, new EngineKeys(machine.FilterPrefixLength, machine.CreateCompactionFilter, machine.SortsNewestFirst, machine.WrittenAt));
+        StorageEngine.Open(disk, "shard", Tiny, new EngineKeys(machine.FilterPrefixLength, machine.CreateCompactionFilter, machine.SortsNewestFirst, machine.WriteSequenceOf));
 
     private static int RunJobs(StorageEngine engine, int most)
     {

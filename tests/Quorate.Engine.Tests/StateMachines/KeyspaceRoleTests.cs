@@ -12,7 +12,8 @@ public sealed class KeyspaceRoleTests
     public void A_single_shard_is_the_whole_keyspace()
     {
         Assert.True(Plain.HasOneShard);
-        Assert.Equal([2], Shards(Plain, static role => role is { IsWhole: true, TakesDump: true, Noun: null }));
+        Assert.Equal([2], Shards(
+            Plain, static role => role is { IsOnlyDataShard: true, IsRestoredFromDump: true, DisplayName: null }));
         Assert.Equal([Plain.Shard], Plain.PlacedShards);
         Assert.Equal(Plain.RoleOf(Plain.Shard), KeyspaceList.Empty.RoleOf(ShardId.First));
     }
@@ -26,12 +27,12 @@ public sealed class KeyspaceRoleTests
             Splits = [new(new(3), new(new(4), SlotRange.Part(3, 4)), [])],
         };
         Assert.False(sharded.HasOneShard);
-        Assert.Equal([2, 3, 4], Shards(sharded, static role => role is { HasSlots: true, Noun: "shard" }));
-        Assert.Equal([2], Shards(sharded, static role => role.Replicas == ReplicaRule.AllMembers));
+        Assert.Equal([2, 3, 4], Shards(sharded, static role => role is { HasSlots: true, DisplayName: "shard" }));
+        Assert.Equal([2], Shards(sharded, static role => role.Replicas == ReplicaCountRule.AllMembers));
         Assert.Equal([new ShardId(3), new ShardId(4)], sharded.PlacedShards);
-        Assert.Equal([2, 3], Shards(sharded, static role => role.TakesDump));
-        Assert.Equal([4], Shards(sharded, static role => role.IsPlanned));
-        Assert.Empty(Shards(sharded.AfterSplit(), static role => role.IsPlanned));
+        Assert.Equal([2, 3], Shards(sharded, static role => role.IsRestoredFromDump));
+        Assert.Equal([4], Shards(sharded, static role => role.IsPendingSplit));
+        Assert.Empty(Shards(sharded.AfterSplit(), static role => role.IsPendingSplit));
     }
 
     [Fact]
@@ -39,11 +40,11 @@ public sealed class KeyspaceRoleTests
     {
         Keyspace large = Plain with { Volumes = [new(new(3), 6, [], default), new(new(4), 6, [], new(4, 2))] };
         Assert.False(large.HasOneShard);
-        Assert.Equal([2], Shards(large, static role => role.TakesDump));
+        Assert.Equal([2], Shards(large, static role => role.IsRestoredFromDump));
         Assert.Equal([Plain.Shard], large.PlacedShards);
-        Assert.Equal([3, 4], Shards(large, static role => role is { KeepsFiles: true, Noun: "volume" }));
-        Assert.Equal([3], Shards(large, static role => role.Replicas == ReplicaRule.Elastic));
-        Assert.Equal([4], Shards(large, static role => role is { Replicas: ReplicaRule.Fixed, Erasure.Data: 4 }));
+        Assert.Equal([3, 4], Shards(large, static role => role is { StoresFiles: true, DisplayName: "volume" }));
+        Assert.Equal([3], Shards(large, static role => role.Replicas == ReplicaCountRule.Elastic));
+        Assert.Equal([4], Shards(large, static role => role is { Replicas: ReplicaCountRule.Fixed, Erasure.Data: 4 }));
     }
 
     [Fact]
@@ -51,20 +52,21 @@ public sealed class KeyspaceRoleTests
     {
         Keyspace available = Plain with
         {
-            Sites = [new(new(3), "eu", []), new(new(4), "us", []), new(new(5), "ap", []) { IsAdded = true }],
+            Sites = [new(new(3), "eu", []), new(new(4), "us", []), new(new(5), "ap", []) { IsAddedLater = true }],
             Quorums = new(Write: 2, Read: 1),
         };
-        Assert.Equal([2], Shards(available, static role => role is { Replicas: ReplicaRule.AllMembers, Noun: null }));
-        Assert.Equal([3, 4, 5], Shards(available, static role => role is { IsRedundant: true, Noun: "site" }));
-        Assert.Equal([2, 3, 4], Shards(available, static role => role.TakesDump));
+        Assert.Equal([2],
+            Shards(available, static role => role is { Replicas: ReplicaCountRule.AllMembers, DisplayName: null }));
+        Assert.Equal([3, 4, 5], Shards(available, static role => role is { IsRedundant: true, DisplayName: "site" }));
+        Assert.Equal([2, 3, 4], Shards(available, static role => role.IsRestoredFromDump));
         Assert.Equal([4], Shards(available, static role => role.Region == "us"));
-        Assert.True(available.CanSpare(static shard => shard.Value == 3));
-        Assert.False(available.CanSpare(static shard => shard.Value <= 4));
+        Assert.True(available.ToleratesLossOf(static shard => shard.Value == 3));
+        Assert.False(available.ToleratesLossOf(static shard => shard.Value <= 4));
 
         Keyspace filling =
-            available with { Sites = available.Sites.SetItem(2, available.Sites[2] with { IsFilling = true }) };
-        Assert.False(filling.CanSpare(static shard => shard.Value == 3));
-        Assert.False(Plain.CanSpare(static _ => false));
+            available with { Sites = available.Sites.SetItem(2, available.Sites[2] with { IsCatchingUp = true }) };
+        Assert.False(filling.ToleratesLossOf(static shard => shard.Value == 3));
+        Assert.False(Plain.ToleratesLossOf(static _ => false));
     }
 
     private static int[] Shards(Keyspace keyspace, Func<ShardRole, bool> condition) =>

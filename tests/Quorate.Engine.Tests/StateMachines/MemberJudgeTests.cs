@@ -134,7 +134,7 @@ public class MemberJudgeTests
     {
         var machine = new KeyValueMachine(new(1_000_000, secret: 1));
         machine.Open(store);
-        return machine.JudgeMembers(From(user, command), Facts("v l"), new NodeId(77), store)!;
+        return machine.ValidateMemberChange(From(user, command), Facts("v l"), new NodeId(77), store)!;
     }
 
     private static string ApplyFrom(CheckedStore store, string user, KvCommand command) => Apply(store, From(user, command).ToArray());
@@ -165,12 +165,12 @@ public class MemberJudgeTests
         return refusal;
     }
 
-    private static ImmutableArray<MemberFact> Facts(string group) =>
+    private static ImmutableArray<MemberHealth> Facts(string group) =>
     [
         .. group.Split(' ').Select((text, i) =>
         {
             bool isHeard = char.IsLower(text[0]);
-            return new MemberFact(new NodeId((ulong)i + 1), IsLearner: char.ToLowerInvariant(text[0]) == 'l', isHeard, IsInSync: isHeard, IsLeader: i == 0);
+            return new MemberHealth(new NodeId((ulong)i + 1), IsLearner: char.ToLowerInvariant(text[0]) == 'l', isHeard, IsInSync: isHeard, IsLeader: i == 0);
         }),
     ];
 
@@ -196,7 +196,7 @@ public class MemberJudgeTests
         machine.Open(store);
         var reply = new ByteWriter();
         machine.Apply(new CommittedCommand(new LogIndex(1), default, command.Span), store, reply);
-        machine.Finish(store);
+        machine.FlushBufferedWrites(store);
         Assert.True(KvReply.TryDecode(reply.ToArray(), out KvReply? decoded));
         return decoded switch
         {

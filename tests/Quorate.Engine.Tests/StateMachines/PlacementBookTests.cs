@@ -24,7 +24,7 @@ public sealed class PlacementBookTests
     public void Ids_are_given_once_and_are_no_numbers_of_nodes()
     {
         Create("old", Cluster(1, 2, 3));
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), ActivatesMap: true));
         Assert.Equal([1UL, 2, 3], Wanted(1));
         Assert.Equal([1UL, 2, 3], Wanted(2));
         ulong next = _machine.Placements!.Next.Value;
@@ -32,15 +32,15 @@ public sealed class PlacementBookTests
         Create("new", Cluster(1, 2, 3));
         Assert.Equal([next + 1, next + 2, next + 3], Wanted(3));
         Assert.Equal([next + 1, next + 2, next + 3], _machine.Keyspaces.Find("new")!.Voters.Select(static voter => voter.Replica.Value));
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4), Begins: false));
-        Assert.Equal([next + 4, next + 5, next + 6], new ulong[] { 1, 2, 3 }.Select(shard => Shard(shard).On(new(4))!.Value.Replica.Value));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4), ActivatesMap: false));
+        Assert.Equal([next + 4, next + 5, next + 6], new ulong[] { 1, 2, 3 }.Select(shard => Shard(shard).DesiredOn(new(4))!.Value.Replica.Value));
     }
 
     // Goal: a refused creation uses up no id: memory and store must not part.
     [Fact]
     public void What_is_refused_changes_nothing()
     {
-        Change(new PlacementChange.Cluster(Cluster(1, 2), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1, 2), ActivatesMap: true));
         Create("a", Cluster(1, 2));
         ReplicaId next = _machine.Placements!.Next;
         Create("a", Cluster(1, 2));
@@ -53,22 +53,22 @@ public sealed class PlacementBookTests
     [Fact]
     public void A_replica_leaves_and_another_one_comes_back()
     {
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), ActivatesMap: true));
         Create("a", Cluster(1, 2, 3));
         ShardPlacements before = Shard(2);
-        ReplicaId leaving = before.On(new(3))!.Value.Replica;
-        ImmutableArray<Placement> rest = [.. before.Wanted.Where(placement => placement.Replica != leaving)];
-        Change(new PlacementChange.Place(new(2), new(3), ReplicaPart.None));
-        Assert.Equal(ReplicaPart.None, Shard(2).PartOf(leaving));
-        Change(new PlacementChange.Place(new(2), new(3), ReplicaPart.Voter)); // First it goes.
-        Change(new PlacementChange.Report(new(2), before.WantedAt, rest, new(9)));
-        Assert.Equal(ReplicaPart.None, Shard(2).PartOf(leaving));
-        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, before.Wanted, new(9)));
-        Assert.Equal(ReplicaPart.None, Shard(2).PartOf(leaving));
-        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, rest, new(10)));
-        Assert.Null(Shard(2).PartOf(leaving));
-        Change(new PlacementChange.Place(new(2), new(3), ReplicaPart.Voter));
-        Assert.True(Shard(2).On(new(3))!.Value.Replica > leaving);
+        ReplicaId leaving = before.DesiredOn(new(3))!.Value.Replica;
+        ImmutableArray<Placement> rest = [.. before.Desired.Where(placement => placement.Replica != leaving)];
+        Change(new PlacementChange.Place(new(2), new(3), ReplicaRole.None));
+        Assert.Equal(ReplicaRole.None, Shard(2).DesiredRoleOf(leaving));
+        Change(new PlacementChange.Place(new(2), new(3), ReplicaRole.Voter)); // First it goes.
+        Change(new PlacementChange.Report(new(2), before.DesiredAt, rest, new(9)));
+        Assert.Equal(ReplicaRole.None, Shard(2).DesiredRoleOf(leaving));
+        Change(new PlacementChange.Report(new(2), Shard(2).DesiredAt, before.Desired, new(9)));
+        Assert.Equal(ReplicaRole.None, Shard(2).DesiredRoleOf(leaving));
+        Change(new PlacementChange.Report(new(2), Shard(2).DesiredAt, rest, new(10)));
+        Assert.Null(Shard(2).DesiredRoleOf(leaving));
+        Change(new PlacementChange.Place(new(2), new(3), ReplicaRole.Voter));
+        Assert.True(Shard(2).DesiredOn(new(3))!.Value.Replica > leaving);
         ExpectSameAfterOpening();
     }
 
@@ -76,14 +76,14 @@ public sealed class PlacementBookTests
     [Fact]
     public void No_shard_is_left_without_a_place()
     {
-        Change(new PlacementChange.Cluster(Cluster(1, 2), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1, 2), ActivatesMap: true));
         Create("a", Cluster(1, 2));
-        Change(new PlacementChange.Place(new(2), new(1), ReplicaPart.None));
-        Change(new PlacementChange.Place(new(2), new(2), ReplicaPart.None));
-        Assert.NotNull(Shard(2).On(new(2)));
-        Change(new PlacementChange.Cluster(Cluster(1), Begins: false));
-        Assert.Equal(ReplicaPart.Voter, Shard(2).On(new(1))!.Value.Part);
-        Assert.Null(Shard(2).On(new(2)));
+        Change(new PlacementChange.Place(new(2), new(1), ReplicaRole.None));
+        Change(new PlacementChange.Place(new(2), new(2), ReplicaRole.None));
+        Assert.NotNull(Shard(2).DesiredOn(new(2)));
+        Change(new PlacementChange.Cluster(Cluster(1), ActivatesMap: false));
+        Assert.Equal(ReplicaRole.Voter, Shard(2).DesiredOn(new(1))!.Value.Role);
+        Assert.Null(Shard(2).DesiredOn(new(2)));
         ExpectSameAfterOpening();
     }
 
@@ -91,7 +91,7 @@ public sealed class PlacementBookTests
     [Fact]
     public void A_new_keyspace_begins_on_members_that_only_stand_by()
     {
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4, 5, 6, 7), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4, 5, 6, 7), ActivatesMap: true));
         Create("all", Cluster(1, 2, 3, 4, 5));
         Assert.Equal([1UL, 2, 3, 4, 5, 6, 7], _machine.Keyspaces.Find("all")!.Voters.Select(static voter => voter.Node.Value));
         Apply(new KvCommand.KeyspaceCreate("some", 0) { Copies = 3, Places = [new(1), new(6), new(7)] }, Cluster(1, 2, 3, 4, 5));
@@ -103,19 +103,19 @@ public sealed class PlacementBookTests
     [Fact]
     public void A_step_names_what_it_was_judged_by()
     {
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4), ActivatesMap: true));
         Apply(new KvCommand.KeyspaceCreate("a", 0) { Copies = 3, Places = [new(1), new(2), new(3)] }, Cluster(1, 2, 3, 4));
-        Assert.Equal([1UL, 2, 3], Shard(2).Wanted.Select(static placement => placement.Node.Value));
-        LogIndex judged = Shard(2).WantedAt;
+        Assert.Equal([1UL, 2, 3], Shard(2).Desired.Select(static placement => placement.Node.Value));
+        LogIndex judged = Shard(2).DesiredAt;
         Change(new PlacementChange.Move(new(2), judged, To: new(2), From: new(1)));
         Change(new PlacementChange.Move(new(2), judged, To: new(9), From: new(1)));
         Apply(new KvCommand.MemberSetMode(4, MemberMode.Leaving, 0), Cluster(1, 2, 3, 4));
         Change(new PlacementChange.Move(new(2), judged, To: new(4), From: new(1)));
-        Assert.Equal(judged, Shard(2).WantedAt);
+        Assert.Equal(judged, Shard(2).DesiredAt);
         Apply(new KvCommand.MemberSetMode(4, MemberMode.Full, 0), Cluster(1, 2, 3, 4));
         Change(new PlacementChange.Move(new(2), judged, To: new(4), From: new(1)));
         Change(new PlacementChange.Move(new(2), judged, To: NodeId.None, From: new(2)));
-        Assert.Equal(["1 None", "2 Voter", "3 Voter", "4 Voter"], Shard(2).Wanted.Select(static placement => $"{placement.Node.Value} {placement.Part}"));
+        Assert.Equal(["1 None", "2 Voter", "3 Voter", "4 Voter"], Shard(2).Desired.Select(static placement => $"{placement.Node.Value} {placement.Role}"));
         ExpectSameAfterOpening();
     }
 
@@ -123,17 +123,17 @@ public sealed class PlacementBookTests
     [Fact]
     public void Groups_have_copies_but_for_the_first()
     {
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4), ActivatesMap: true));
         Apply(new KvCommand.KeyspaceCreate("a", 0) { Machine = TestKinds.Sharded.Id, Groups = 3, Copies = 3 }, Cluster(1, 2, 3, 4));
-        Assert.Equal([(4, 0), (4, 3), (4, 3)], new ulong[] { 2, 3, 4 }.Select(shard => (Shard(shard).Wanted.Length, Shard(shard).Copies)));
-        Change(new PlacementChange.Move(new(3), Shard(3).WantedAt, To: NodeId.None, From: new(2)));
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4, 5), Begins: false));
-        Assert.Equal([true, false, false], new ulong[] { 2, 3, 4 }.Select(shard => Shard(shard).On(new(5)) is not null));
-        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Wanted, new(5)));
+        Assert.Equal([(4, 0), (4, 3), (4, 3)], new ulong[] { 2, 3, 4 }.Select(shard => (Shard(shard).Desired.Length, Shard(shard).ReplicationFactor)));
+        Change(new PlacementChange.Move(new(3), Shard(3).DesiredAt, To: NodeId.None, From: new(2)));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4, 5), ActivatesMap: false));
+        Assert.Equal([true, false, false], new ulong[] { 2, 3, 4 }.Select(shard => Shard(shard).DesiredOn(new(5)) is not null));
+        Change(new PlacementChange.Report(new(2), Shard(2).DesiredAt, Shard(2).Desired, new(5)));
         Apply(new KvCommand.ShardSplit(2, 0), Cluster(1, 2, 3, 4, 5));
-        Assert.Equal((5, 3), (Shard(5).Wanted.Length, Shard(5).Copies));
+        Assert.Equal((5, 3), (Shard(5).Desired.Length, Shard(5).ReplicationFactor));
         Apply(new KvCommand.KeyspaceCopies("a", 1), Cluster(1, 2, 3, 4, 5));
-        Assert.Equal([0, 1, 1, 1], new ulong[] { 2, 3, 4, 5 }.Select(shard => Shard(shard).Copies));
+        Assert.Equal([0, 1, 1, 1], new ulong[] { 2, 3, 4, 5 }.Select(shard => Shard(shard).ReplicationFactor));
         ExpectSameAfterOpening();
     }
 
@@ -141,16 +141,16 @@ public sealed class PlacementBookTests
     [Fact]
     public void What_has_a_number_of_copies_stays_where_it_is()
     {
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), ActivatesMap: true));
         Create("a", Cluster(1, 2, 3));
         Apply(new KvCommand.KeyspaceCopies("a", 3), Cluster(1, 2, 3));
         Change(new PlacementChange.Describe(new(3), "north/1", 7));
         Apply(new KvCommand.MemberSetMode(3, MemberMode.Maintenance, 500), Cluster(1, 2, 3));
-        Assert.Equal(new MemberTraits(new(3), "north/1", 7) { Mode = MemberMode.Maintenance, Until = 500 }, _machine.Placements!.TraitsOf(new(3)));
+        Assert.Equal(new MemberTraits(new(3), "north/1", 7) { Mode = MemberMode.Maintenance, MaintenanceEnd = 500 }, _machine.Placements!.TraitsOf(new(3)));
         ExpectSameAfterOpening();
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 4), Begins: false));
-        Assert.Null(Shard(2).On(new(4)));
-        Assert.NotNull(Shard(1).On(new(4)));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 4), ActivatesMap: false));
+        Assert.Null(Shard(2).DesiredOn(new(4)));
+        Assert.NotNull(Shard(1).DesiredOn(new(4)));
         Assert.Empty(_machine.Placements.Traits);
         ExpectSameAfterOpening();
     }
@@ -160,19 +160,19 @@ public sealed class PlacementBookTests
     [Fact]
     public void A_split_is_fixed_when_it_begins()
     {
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), ActivatesMap: true));
         Apply(new KvCommand.KeyspaceCreate("a", 0) { Machine = TestKinds.Sharded.Id, Groups = 2 }, Cluster(1, 2, 3));
         Apply(new KvCommand.ShardSplit(2, 0), Cluster(1, 2, 3)); // Nobody has told its members yet.
         Assert.Empty(Spread().Splits);
-        foreach (ulong shard in new ulong[] { 2, 3 }) { Change(new PlacementChange.Report(new(shard), Shard(shard).WantedAt, Shard(shard).Wanted, new(5))); }
+        foreach (ulong shard in new ulong[] { 2, 3 }) { Change(new PlacementChange.Report(new(shard), Shard(shard).DesiredAt, Shard(shard).Desired, new(5))); }
         foreach (int slot in new[] { 1, 8192, 12000 }) { Apply(new KvCommand.ShardSplit(2, slot), Cluster(1, 2, 3)); }
         Assert.Empty(Spread().Splits);
         Apply(new KvCommand.ShardSplit(2, 0), Cluster(1, 2, 3));
         Apply(new KvCommand.ShardSplit(3, 0), Cluster(1, 2, 3));
         GroupSplit split = Assert.Single(Spread().Splits);
         Assert.Equal((new ShardId(2), new KeyspaceGroup(new(4), new(4096, 8191))), (split.Parent, split.Child));
-        Assert.Equal(split.Voters.Select(static voter => voter.Replica), Shard(4).Wanted.Select(static placement => placement.Replica));
-        Assert.Empty(split.Voters.Select(static voter => voter.Replica).Intersect(Shard(2).Wanted.Select(static placement => placement.Replica)));
+        Assert.Equal(split.Voters.Select(static voter => voter.Replica), Shard(4).Desired.Select(static placement => placement.Replica));
+        Assert.Empty(split.Voters.Select(static voter => voter.Replica).Intersect(Shard(2).Desired.Select(static placement => placement.Replica)));
         Assert.Equal((2, 3), (Spread().Groups.Length, _machine.Keyspaces.ShardCount));
         ExpectSameAfterOpening();
 
@@ -183,7 +183,7 @@ public sealed class PlacementBookTests
         Change(new PlacementChange.Split(new(5), SplitStage.Made));
         Assert.Equal("2: 0-4999, 5: 5000-8191, 3: 8192-16383", string.Join(", ", Spread().Groups.Select(static group => $"{group.Shard.Value}: {group.Slots.First}-{group.Slots.Last}")));
         Assert.Equal((new ShardId(2), new ShardId(5)), (Spread().ShardOf(4999), Spread().ShardOf(5000)));
-        Assert.Equal((new SlotRange(0, 8191), new SlotRange(5000, 8191)), (Spread().FirstSlotsOf(new(2)), Spread().FirstSlotsOf(new(5))));
+        Assert.Equal((new SlotRange(0, 8191), new SlotRange(5000, 8191)), (Spread().InitialSlotsOf(new(2)), Spread().InitialSlotsOf(new(5))));
         foreach (SplitStage next in new[] { SplitStage.Held, SplitStage.Done })
         {
             Apply(new KvCommand.ShardSplit(3, 0), Cluster(1, 2, 3));
@@ -194,7 +194,7 @@ public sealed class PlacementBookTests
 
         Change(new PlacementChange.Split(new(5), SplitStage.Made)); // Late.
         Apply(new KvCommand.ShardSplit(3, 0), Cluster(1, 2, 3));
-        Assert.Equal(new ShardId(3), Spread().Splitting!.Parent);
+        Assert.Equal(new ShardId(3), Spread().ActiveSplit!.Parent);
         ExpectSameAfterOpening();
 
         Keyspace Spread() => _machine.Keyspaces.Find("a")!;
@@ -204,14 +204,14 @@ public sealed class PlacementBookTests
     [Fact]
     public void A_member_that_a_shard_needs_is_not_removed()
     {
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), ActivatesMap: true));
         Apply(new KvCommand.MemberSeed([.. new ulong[] { 1, 2, 3 }.Select(static id => new MemberRecord(id, "n", [$"http://n{id}:1"], []))]), Cluster(1, 2, 3));
         foreach (ulong id in new ulong[] { 1, 2, 3 }) { Apply(new KvCommand.MemberPublish(id, $"n{id}", []), Cluster(1, 2, 3)); }
         Create("a", Cluster(1, 2, 3));
         Assert.Equal(KvRefusal.None, Removal(1, 1, 2, 3));
-        Change(new PlacementChange.Place(new(2), new(3), ReplicaPart.None));
-        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, [.. Shard(2).Wanted.Where(static placement => placement.Part != ReplicaPart.None)], new(9)));
-        Change(new PlacementChange.Place(new(2), new(2), ReplicaPart.None));
+        Change(new PlacementChange.Place(new(2), new(3), ReplicaRole.None));
+        Change(new PlacementChange.Report(new(2), Shard(2).DesiredAt, [.. Shard(2).Desired.Where(static placement => placement.Role != ReplicaRole.None)], new(9)));
+        Change(new PlacementChange.Place(new(2), new(2), ReplicaRole.None));
         Assert.Equal(KvRefusal.Unhealthy, Removal(1, 1, 2, 3));
         Assert.Equal(KvRefusal.None, Removal(2, 1, 2, 3));
         Assert.Equal(KvRefusal.None, Removal(3, 1, 2, 3));
@@ -223,13 +223,13 @@ public sealed class PlacementBookTests
     [InlineData(false)]
     public void The_only_voter_of_a_shard_stays_until_the_new_members_vote(bool hasReportedBefore)
     {
-        Change(new PlacementChange.Cluster(Cluster(1), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1), ActivatesMap: true));
         MemberRecord[] records = [.. Five[..3].Select(static id => new MemberRecord(id, "n", [$"http://n{id}:1"], []))];
         Apply(new KvCommand.MemberSeed([.. records]), Cluster(1));
         foreach (ulong id in Five[..3]) { Apply(new KvCommand.MemberPublish(id, $"n{id}", []), Cluster(1)); }
         Create("a", Cluster(1));
         if (hasReportedBefore) { ReportAsWanted(); }
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), Begins: false));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), ActivatesMap: false));
         Assert.Equal(KvRefusal.Unhealthy, Removal(1, 1, 2, 3));
         Assert.Equal(KvRefusal.Unhealthy, Removal(1, 2, 3));
         Assert.Equal(KvRefusal.None, Removal(3, 1, 2, 3));
@@ -237,31 +237,33 @@ public sealed class PlacementBookTests
         ReportAsWanted();
         Assert.Equal(KvRefusal.None, Removal(1, 2, 3));
 
-        void ReportAsWanted() => Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Wanted, new(9)));
+        void ReportAsWanted() =>
+            Change(new PlacementChange.Report(new(2), Shard(2).DesiredAt, Shard(2).Desired, new(9)));
     }
 
     [Fact]
     public void Replicas_that_were_placed_before_the_first_report_do_not_count_toward_the_quorum()
     {
-        Change(new PlacementChange.Cluster(Cluster(1, 2), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1, 2), ActivatesMap: true));
         MemberRecord[] records = [.. Five.Select(static id => new MemberRecord(id, "n", [$"http://n{id}:1"], []))];
         Apply(new KvCommand.MemberSeed([.. records]), Cluster(1, 2));
         foreach (ulong id in Five) { Apply(new KvCommand.MemberPublish(id, $"n{id}", []), Cluster(1, 2)); }
         Create("a", Cluster(1, 2));
-        Change(new PlacementChange.Cluster(Cluster(Five), Begins: false));
+        Change(new PlacementChange.Cluster(Cluster(Five), ActivatesMap: false));
         Assert.Equal((KvRefusal.Unhealthy, false), WithDead(1));
         Assert.Equal((KvRefusal.None, true), WithDead(3));
 
-        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Wanted, new(9)));
+        Change(new PlacementChange.Report(new(2), Shard(2).DesiredAt, Shard(2).Desired, new(9)));
         Assert.Equal((KvRefusal.None, true), WithDead(1));
 
         (KvRefusal Removal, bool HasQuorum) WithDead(ulong dead)
         {
             IEnumerable<NodeFacts> members = Five.Select(id =>
-                new NodeFacts(new MemberTraits(new(id), "", 1)) { IsVoter = true, Silence = id == dead ? 60_000 : 0 });
+                new NodeFacts(new MemberTraits(new(id), "", 1)) { IsVoter = true,
+                    UnreachableMilliseconds = id == dead ? 60_000 : 0 });
             var report = new PlacementReport(_machine.Placements!, [.. members]) { Keyspaces = _machine.Keyspaces };
             PlacedGroup group = report.Groups().Single(static one => one.Shard.Shard.Value == 2);
-            return (RemovalOfFive(dead, dead), group.HasMajority);
+            return (RemovalOfFive(dead, dead), group.HasQuorum);
         }
     }
 
@@ -269,7 +271,7 @@ public sealed class PlacementBookTests
     [Fact]
     public void Before_it_begins_nothing_is_written()
     {
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), Begins: false));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3), ActivatesMap: false));
         Create("a", Cluster(1, 2, 3));
         Assert.Null(_machine.Placements);
         Assert.Equal([1UL, 2, 3], _machine.Keyspaces.Find("a")!.Voters.Select(static voter => voter.Replica.Value));
@@ -280,11 +282,11 @@ public sealed class PlacementBookTests
     [Fact]
     public void A_member_that_a_split_needs_is_not_removed()
     {
-        Change(new PlacementChange.Cluster(Cluster(1, 2), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(1, 2), ActivatesMap: true));
         Apply(new KvCommand.MemberSeed([.. new ulong[] { 1, 2, 3 }.Select(static id => new MemberRecord(id, "n", [$"http://n{id}:1"], []))]), Cluster(1, 2));
         foreach (ulong id in new ulong[] { 1, 2, 3 }) { Apply(new KvCommand.MemberPublish(id, $"n{id}", []), Cluster(1, 2)); }
         Apply(new KvCommand.KeyspaceCreate("a", 0) { Machine = TestKinds.Sharded.Id, Groups = 2 }, Cluster(1, 2));
-        foreach (ulong shard in new ulong[] { 2, 3 }) { Change(new PlacementChange.Report(new(shard), Shard(shard).WantedAt, Shard(shard).Wanted, new(5))); }
+        foreach (ulong shard in new ulong[] { 2, 3 }) { Change(new PlacementChange.Report(new(shard), Shard(shard).DesiredAt, Shard(shard).Desired, new(5))); }
         Assert.Equal(KvRefusal.None, Removal(2, 1, 2, 3));
         Apply(new KvCommand.ShardSplit(2, 0), Cluster(1, 2));
         Assert.Equal(KvRefusal.Unhealthy, Removal(2, 1, 2, 3));
@@ -298,16 +300,16 @@ public sealed class PlacementBookTests
     {
         var bytes = new ByteWriter();
         new KvCommand.MemberRemove(id).Encode(bytes);
-        ImmutableArray<MemberFact> members = [.. all.Select(node => new MemberFact(new(node), IsLearner: false, heard.Contains(node), IsInSync: true, IsLeader: node == 1))];
-        Assert.True(KvCommand.TryDecode(_machine.JudgeMembers(bytes.Written, members, new(9), _store)!.Command, out KvCommand? judged));
+        ImmutableArray<MemberHealth> members = [.. all.Select(node => new MemberHealth(new(node), IsLearner: false, heard.Contains(node), IsInSync: true, IsLeader: node == 1))];
+        Assert.True(KvCommand.TryDecode(_machine.ValidateMemberChange(bytes.Written, members, new(9), _store)!.Command, out KvCommand? judged));
         return ((KvCommand.MemberRemove)judged).Refusal;
     }
 
-    private static ImmutableArray<Placement> Cluster(params ulong[] nodes) => [.. nodes.Select(static node => new Placement(new(node), new(node), ReplicaPart.Voter))];
+    private static ImmutableArray<Placement> Cluster(params ulong[] nodes) => [.. nodes.Select(static node => new Placement(new(node), new(node), ReplicaRole.Voter))];
 
     private ShardPlacements Shard(ulong shard) => _machine.Placements!.Find(new(shard))!;
 
-    private IEnumerable<ulong> Wanted(ulong shard) => Shard(shard).Wanted.Select(static placement => placement.Replica.Value);
+    private IEnumerable<ulong> Wanted(ulong shard) => Shard(shard).Desired.Select(static placement => placement.Replica.Value);
 
     // Goal: a cluster whose disks are nearly full can get members, and copies can go to them.
     [Fact]
@@ -333,7 +335,7 @@ public sealed class PlacementBookTests
     {
         var bytes = new ByteWriter();
         command.Encode(bytes);
-        ImmutableArray<ReplicaPlace> voters = [.. cluster.Select(static member => new ReplicaPlace(member.Replica, member.Node))];
+        ImmutableArray<ReplicaLocation> voters = [.. cluster.Select(static member => new ReplicaLocation(member.Replica, member.Node))];
         _machine.Apply(new(new(++_index), default, bytes.Written, clock: 0, voters) { Level = FeatureLevel.Newest }, _store, new ByteWriter());
     }
 
@@ -346,7 +348,7 @@ public sealed class PlacementBookTests
         Assert.Equal(_machine.Placements.Traits, opened.Placements.Traits);
     }
 
-    private static string Text(ShardPlacements shard) => $"{shard.Shard} {string.Join(' ', shard.Wanted)} {shard.WantedAt} {string.Join(' ', shard.Members)} {shard.MembersAt} {shard.Copies}";
+    private static string Text(ShardPlacements shard) => $"{shard.Shard} {string.Join(' ', shard.Desired)} {shard.DesiredAt} {string.Join(' ', shard.Members)} {shard.MembersAt} {shard.ReplicationFactor}";
 
     // Goal: while the copy of a dead member is made anew, the dead one still votes: so the others stay.
     [Fact]
@@ -363,9 +365,9 @@ public sealed class PlacementBookTests
     {
         BeginMove(holders: [1], to: 4, from: 1);
         Assert.Equal(KvRefusal.Unhealthy, RemovalOfFive(4, dead: 0));
-        Change(new PlacementChange.Move(new(2), Shard(2).WantedAt, To: new(5), From: new(4)));
+        Change(new PlacementChange.Move(new(2), Shard(2).DesiredAt, To: new(5), From: new(4)));
         Assert.Equal(KvRefusal.Unhealthy, RemovalOfFive(4, dead: 4));
-        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Members, new(10)));
+        Change(new PlacementChange.Report(new(2), Shard(2).DesiredAt, Shard(2).Members, new(10)));
         Assert.Equal(KvRefusal.None, RemovalOfFive(4, dead: 4));
     }
 
@@ -383,7 +385,7 @@ public sealed class PlacementBookTests
     public void A_dead_member_is_needed_by_a_group_that_cannot_let_it_go()
     {
         BeginMove(holders: [1, 2, 3], to: 0, from: 3);
-        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Wanted[..2], new(10)));
+        Change(new PlacementChange.Report(new(2), Shard(2).DesiredAt, Shard(2).Desired[..2], new(10)));
         Assert.Equal(KvRefusal.Unhealthy, RemovalOfFive(2, dead: 2));
         Assert.Equal(KvRefusal.None, RemovalOfFive(2, dead: 0));
     }
@@ -394,11 +396,11 @@ public sealed class PlacementBookTests
     {
         BeginMove(holders: [1, 2, 3], to: 4, from: 3);
         ImmutableArray<Placement> before = Shard(2).Members;
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 5), Begins: false));
-        LogIndex removedAt = Shard(2).WantedAt;
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 5), ActivatesMap: false));
+        LogIndex removedAt = Shard(2).DesiredAt;
         Change(new PlacementChange.Report(new(2), removedAt, before, new(10)));
-        Assert.Equal<Placement>(before, Shard(2).Wanted);
-        Assert.True(Shard(2).WantedAt > removedAt);
+        Assert.Equal<Placement>(before, Shard(2).Desired);
+        Assert.True(Shard(2).DesiredAt > removedAt);
         ExpectSameAfterOpening();
     }
 
@@ -406,11 +408,11 @@ public sealed class PlacementBookTests
     [Fact]
     public void Who_was_removed_a_moment_ago_does_not_count_as_silent()
     {
-        Change(new PlacementChange.Cluster(Cluster(Five), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(Five), ActivatesMap: true));
         Apply(new KvCommand.MemberSeed([.. Five.Select(static id => new MemberRecord(id, "n", [$"http://n{id}:1"], []))]), Cluster(Five));
         foreach (ulong id in Five) { Apply(new KvCommand.MemberPublish(id, $"n{id}", []), Cluster(Five)); }
-        Change(new PlacementChange.Report(ShardId.First, Shard(1).WantedAt, Shard(1).Wanted, new(9)));
-        Change(new PlacementChange.Cluster(Cluster(1, 2), Begins: false));
+        Change(new PlacementChange.Report(ShardId.First, Shard(1).DesiredAt, Shard(1).Desired, new(9)));
+        Change(new PlacementChange.Cluster(Cluster(1, 2), ActivatesMap: false));
         Assert.Equal(KvRefusal.None, Removal(2, all: [1, 2], heard: [1, 2]));
     }
 
@@ -423,8 +425,8 @@ public sealed class PlacementBookTests
         PlacementTable table = _machine.Placements!;
         Assert.Equal([new(3), new(4)], table.StandbyMembers);
         Assert.Equal(3, table.All.Count());
-        Assert.All(table.All, static shard => Assert.Equal([3UL, 4], NodesOf(shard, ReplicaPart.Learner)));
-        Assert.All(table.Serving.All, static shard => Assert.Empty(NodesOf(shard, ReplicaPart.Learner)));
+        Assert.All(table.All, static shard => Assert.Equal([3UL, 4], NodesOf(shard, ReplicaRole.Learner)));
+        Assert.All(table.WithoutStandby.All, static shard => Assert.Empty(NodesOf(shard, ReplicaRole.Learner)));
         ExpectSameAfterOpening();
         Assert.Equal([new(3), new(4)], _machine.Placements!.StandbyMembers);
     }
@@ -434,12 +436,12 @@ public sealed class PlacementBookTests
     {
         BeginStandby();
         Change(new PlacementChange.Switch(new(3)));
-        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4), Begins: false)); // The joint membership.
-        Change(new PlacementChange.Cluster([.. Learners(1, 2), .. Cluster(3, 4)], Begins: false));
+        Change(new PlacementChange.Cluster(Cluster(1, 2, 3, 4), ActivatesMap: false)); // The joint membership.
+        Change(new PlacementChange.Cluster([.. Learners(1, 2), .. Cluster(3, 4)], ActivatesMap: false));
         Change(new PlacementChange.Switch(new(3)));
         Assert.Equal([StandbyRole.Standby, StandbyRole.Standby, StandbyRole.None, StandbyRole.None], Roles(1, 2, 3, 4));
-        Assert.Equal([1UL, 2], NodesOf(Shard(2), ReplicaPart.Learner));
-        Assert.Equal([3UL, 4], NodesOf(Shard(2), ReplicaPart.Voter));
+        Assert.Equal([1UL, 2], NodesOf(Shard(2), ReplicaRole.Learner));
+        Assert.Equal([3UL, 4], NodesOf(Shard(2), ReplicaRole.Voter));
     }
 
     // Goal: a standby member that dies after the request does not leave the switch waiting for ever.
@@ -449,7 +451,7 @@ public sealed class PlacementBookTests
         BeginStandby();
         Change(new PlacementChange.Switch(new(3)));
         Assert.Equal([StandbyRole.Demoting, StandbyRole.Promoting], Roles(1, 3));
-        Change(new PlacementChange.Cluster([.. Cluster(1, 2), .. Learners(3)], Begins: false));
+        Change(new PlacementChange.Cluster([.. Cluster(1, 2), .. Learners(3)], ActivatesMap: false));
         Assert.Equal([StandbyRole.None, StandbyRole.Standby], Roles(1, 3));
     }
 
@@ -467,12 +469,12 @@ public sealed class PlacementBookTests
     [Fact]
     public void A_change_of_the_standby_members_renumbers_at_most_the_last_one()
     {
-        Change(new PlacementChange.Cluster([.. Cluster(1), .. Learners(2, 3, 4, 5)], Begins: true));
+        Change(new PlacementChange.Cluster([.. Cluster(1), .. Learners(2, 3, 4, 5)], ActivatesMap: true));
         foreach (ulong node in (ulong[])[3, 4, 5, 2]) { Change(new PlacementChange.StandBy(new(node))); }
         Assert.Equal([4, 1, 2, 3], Numbers());
-        Change(new PlacementChange.Cluster([.. Cluster(1), .. Learners(2, 4, 5)], Begins: false));
+        Change(new PlacementChange.Cluster([.. Cluster(1), .. Learners(2, 4, 5)], ActivatesMap: false));
         Assert.Equal([1, 2, 3], Numbers());
-        Change(new PlacementChange.Cluster([.. Cluster(1), .. Learners(4, 5)], Begins: false));
+        Change(new PlacementChange.Cluster([.. Cluster(1), .. Learners(4, 5)], ActivatesMap: false));
         Assert.Equal([2, 1], Numbers());
         ExpectSameAfterOpening();
 
@@ -485,18 +487,18 @@ public sealed class PlacementBookTests
     [InlineData(4UL, KvRefusal.None)]
     public void Only_an_ordinary_learner_can_be_promoted(ulong id, KvRefusal refusal)
     {
-        Change(new PlacementChange.Cluster([.. Cluster(1), .. Learners(3, 4)], Begins: true));
+        Change(new PlacementChange.Cluster([.. Cluster(1), .. Learners(3, 4)], ActivatesMap: true));
         Apply(new KvCommand.MemberSeed([new MemberRecord(1, "n", ["http://n:1"], [])]), Cluster(1));
         Apply(new KvCommand.MemberPublish(1, "n1", []), Cluster(1));
         Change(new PlacementChange.StandBy(new(3)));
         var bytes = new ByteWriter();
         new KvCommand.MemberPromote(id, KvRefusal.NotJudged).Encode(bytes);
-        ImmutableArray<MemberFact> members =
+        ImmutableArray<MemberHealth> members =
         [
-            new(new(1), IsLearner: false, IsHeard: true, IsInSync: true, IsLeader: true),
-            new(new(id), IsLearner: true, IsHeard: true, IsInSync: true, IsLeader: false),
+            new(new(1), IsLearner: false, IsReachable: true, IsInSync: true, IsLeader: true),
+            new(new(id), IsLearner: true, IsReachable: true, IsInSync: true, IsLeader: false),
         ];
-        MemberVerdict verdict = _machine.JudgeMembers(bytes.Written, members, new(9), _store)!;
+        MemberVerdict verdict = _machine.ValidateMemberChange(bytes.Written, members, new(9), _store)!;
         Assert.True(KvCommand.TryDecode(verdict.Command, out KvCommand? judged));
         Assert.Equal(refusal, ((KvCommand.MemberPromote)judged).Refusal);
         Assert.Equal(refusal != KvRefusal.None, verdict.Steps.IsEmpty);
@@ -510,15 +512,15 @@ public sealed class PlacementBookTests
         Apply(new KvCommand.MemberSeed([new MemberRecord(2, "n", ["http://n:1"], [])]), Cluster(1, 2));
         Apply(new KvCommand.MemberSetMode(2, MemberMode.Leaving, 0), Cluster(1, 2));
         Assert.Equal(MemberMode.Leaving, _machine.Placements!.TraitsOf(new(2)).Mode);
-        Change(new PlacementChange.Cluster([.. Learners(1, 2), .. Cluster(3, 4)], Begins: false));
+        Change(new PlacementChange.Cluster([.. Learners(1, 2), .. Cluster(3, 4)], ActivatesMap: false));
         Assert.Equal(MemberMode.Full, _machine.Placements!.TraitsOf(new(2)).Mode);
     }
 
     private static IEnumerable<Placement> Learners(params ulong[] nodes) =>
-        Cluster(nodes).Select(static member => member with { Part = ReplicaPart.Learner });
+        Cluster(nodes).Select(static member => member with { Role = ReplicaRole.Learner });
 
-    private static IEnumerable<ulong> NodesOf(ShardPlacements shard, ReplicaPart part) =>
-        shard.Wanted.Where(one => one.Part == part).Select(static one => one.Node.Value).Order();
+    private static IEnumerable<ulong> NodesOf(ShardPlacements shard, ReplicaRole part) =>
+        shard.Desired.Where(one => one.Role == part).Select(static one => one.Node.Value).Order();
 
     private IEnumerable<StandbyRole> Roles(params ulong[] nodes) =>
         nodes.Select(node => _machine.Placements!.TraitsOf(new(node)).Standby);
@@ -526,7 +528,7 @@ public sealed class PlacementBookTests
     // Shard 2 has one replica, on member 1. Members 3 and 4 stand by.
     private void BeginStandby()
     {
-        Change(new PlacementChange.Cluster([.. Cluster(1, 2), .. Learners(3, 4)], Begins: true));
+        Change(new PlacementChange.Cluster([.. Cluster(1, 2), .. Learners(3, 4)], ActivatesMap: true));
         Apply(new KvCommand.KeyspaceCreate("a", 0) { Copies = 1, Places = [new(1)] }, Cluster(1, 2));
         Change(new PlacementChange.StandBy(new(3)));
         Change(new PlacementChange.StandBy(new(4)));
@@ -535,12 +537,12 @@ public sealed class PlacementBookTests
     // In a cluster of five.
     private void BeginMove(ulong[] holders, ulong to, ulong from)
     {
-        Change(new PlacementChange.Cluster(Cluster(Five), Begins: true));
+        Change(new PlacementChange.Cluster(Cluster(Five), ActivatesMap: true));
         Apply(new KvCommand.MemberSeed([.. Five.Select(static id => new MemberRecord(id, "n", [$"http://n{id}:1"], []))]), Cluster(Five));
         foreach (ulong id in Five) { Apply(new KvCommand.MemberPublish(id, $"n{id}", []), Cluster(Five)); }
         Apply(new KvCommand.KeyspaceCreate("a", 0) { Copies = holders.Length, Places = [.. holders.Select(static id => new NodeId(id))] }, Cluster(Five));
-        Change(new PlacementChange.Report(new(2), Shard(2).WantedAt, Shard(2).Wanted, new(9)));
-        Change(new PlacementChange.Move(new(2), Shard(2).WantedAt, new(to), new(from)));
+        Change(new PlacementChange.Report(new(2), Shard(2).DesiredAt, Shard(2).Desired, new(9)));
+        Change(new PlacementChange.Move(new(2), Shard(2).DesiredAt, new(to), new(from)));
     }
 
     private KvRefusal RemovalOfFive(ulong id, ulong dead) => Removal(id, Five, [.. Five.Where(node => node != dead)]);

@@ -29,7 +29,7 @@ public class StateMachineContractTests
 
         public void ApplyTimer(LogIndex index, long due, IStoreWriter store) => Timer = (index, due);
 
-        public void Finish(IStoreWriter store)
+        public void FlushBufferedWrites(IStoreWriter store)
         {
         }
 

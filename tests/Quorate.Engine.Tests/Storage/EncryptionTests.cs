@@ -81,7 +81,7 @@ public sealed class EncryptionTests
     {
         DataKeys keys = KeysFile.Open(new SimDisk(), EncryptedDisk.Masters(1), new Prng(1).Fill)!;
         using FileKey written = keys.NewKey("pages");
-        Assert.Same(keys.FindShared(written.Reference, "pages"), keys.FindShared(written.Reference, "pages"));
+        Assert.Same(keys.FindCached(written.Reference, "pages"), keys.FindCached(written.Reference, "pages"));
     }
 
     [Fact]
@@ -153,7 +153,7 @@ public sealed class EncryptionTests
         int offset = manifest.Length - Page;
         manifest[offset + 80] ^= 1;
         _disk.Put(Path, manifest);
-        Assert.Equal(LogPosition.Zero, StorageEngine.FlushedIn(_files, "shard"));
+        Assert.Equal(LogPosition.Zero, StorageEngine.ReadFlushedPosition(_files, "shard"));
 
         var covered = new ByteWriter();
         covered.Raw(manifest.AsSpan(12, 8));
@@ -162,7 +162,7 @@ public sealed class EncryptionTests
         covered.Raw(manifest.AsSpan(offset + 8, BinaryPrimitives.ReadInt32LittleEndian(manifest.AsSpan(offset))));
         BinaryPrimitives.WriteUInt32LittleEndian(manifest.AsSpan(offset + 4), Crc32C.Compute(covered.Written));
         _disk.Put(Path, manifest);
-        var damage = Assert.Throws<CorruptFileException>(() => StorageEngine.FlushedIn(_files, "shard"));
+        var damage = Assert.Throws<CorruptFileException>(() => StorageEngine.ReadFlushedPosition(_files, "shard"));
         Assert.Equal("a record fails authentication", damage.Defect);
     }
 
@@ -180,13 +180,14 @@ public sealed class EncryptionTests
             isCut = Record.Exception(() => KeysFile.Open(disk, EncryptedDisk.Masters(2, 1))) is SimCrashException;
             SimDisk torn = disk.Clone();
             torn.Crash(new Prng((ulong)change), SimCrash.Mixed);
-            Assert.Equal(content, ReadAll(KeysFile.Open(torn, EncryptedDisk.Masters(2, 1))!.Unlock(torn), "d/a.sst"));
+            Assert.Equal(
+                content, ReadAll(KeysFile.Open(torn, EncryptedDisk.Masters(2, 1))!.WrapFileSystem(torn), "d/a.sst"));
 
-            disk.Exit();
-            byte[] added = Write(KeysFile.Open(disk, EncryptedDisk.Masters(2, 1))!.Unlock(disk), "d/b.sst", 10);
+            disk.ExitProcess();
+            byte[] added = Write(KeysFile.Open(disk, EncryptedDisk.Masters(2, 1))!.WrapFileSystem(disk), "d/b.sst", 10);
             disk.SyncDirectory("d");
             disk.Crash();
-            IFileSystem files = KeysFile.Open(disk, EncryptedDisk.Masters(2))!.Unlock(disk);
+            IFileSystem files = KeysFile.Open(disk, EncryptedDisk.Masters(2))!.WrapFileSystem(disk);
             Assert.Equal(content, ReadAll(files, "d/a.sst"));
             Assert.Equal(added, ReadAll(files, "d/b.sst"));
             Assert.Throws<WrongDataDirectoryException>(() => KeysFile.Open(disk, EncryptedDisk.Masters(1)));
@@ -204,7 +205,7 @@ public sealed class EncryptionTests
         Assert.Throws<WrongDataDirectoryException>(() => KeysFile.Open(_disk, EncryptedDisk.Masters(2)));
         _disk.FlipBit("keys", 400);
         Assert.Throws<CorruptFileException>(() => KeysFile.Open(_disk, EncryptedDisk.Masters(1)));
-        _disk.Lose("keys");
+        _disk.LoseFile("keys");
         Assert.Throws<CorruptFileException>(() => KeysFile.Open(_disk, EncryptedDisk.Masters(1)));
         Assert.Equal(changes, _disk.Changes);
     }
@@ -229,8 +230,8 @@ public sealed class EncryptionTests
         }
 
         _disk.Put("keys", current);
-        _disk.Lose(NewestKeyFile.Name);
-        Assert.Equal(content, ReadAll(KeysFile.Open(_disk, masters)!.Unlock(_disk), "d/a.sst"));
+        _disk.LoseFile(NewestKeyFile.Name);
+        Assert.Equal(content, ReadAll(KeysFile.Open(_disk, masters)!.WrapFileSystem(_disk), "d/a.sst"));
         Assert.True(_disk.Exists(NewestKeyFile.Name));
     }
 
@@ -268,7 +269,7 @@ public sealed class EncryptionTests
 
     private byte[] CreateDirectory()
     {
-        IFileSystem files = KeysFile.Open(_disk, EncryptedDisk.Masters(1))!.Unlock(_disk);
+        IFileSystem files = KeysFile.Open(_disk, EncryptedDisk.Masters(1))!.WrapFileSystem(_disk);
         NodeIdentity.Create(files, new(1), new(1), directory: 1);
         files.CreateDirectory("d");
         byte[] content = Write(files, "d/a.sst", 100);

@@ -32,8 +32,9 @@ public sealed class ContentionTests
         string cut = $"k{longKey}"[..Contention.MaxNameBytes];
         Assert.Equal(
             [("kgone", false, 0L, 1L), (cut, true, 1, 0), (cut, true, 1, 0), ("khot", false, 2, 0)],
-            _shard.Machine.Transactions.Counts.Contention!.At(1).Select(static key =>
-                (Encoding.ASCII.GetString(key.Name.AsSpan()), key.IsCut, key.Locked, key.FalseConditions)));
+            _shard.Machine.Transactions.Counts.Contention!.KeysAt(1).Select(static key =>
+                (Encoding.ASCII.GetString(key.Name.AsSpan()), key.IsTruncated, key.LockConflicts,
+                    key.FailedConditions)));
     }
 
     [Fact]
@@ -42,15 +43,15 @@ public sealed class ContentionTests
         Contention record = Contention.None;
         for (uint i = 1; i <= 1000; i++)
         {
-            record = record.With("other"u8, i, isLocked: true, now: 0);
-            if (i % 10 == 0) { record = record.With("hot"u8, 0, isLocked: true, now: 0); }
+            record = record.WithConflict("other"u8, i, isLocked: true, now: 0);
+            if (i % 10 == 0) { record = record.WithConflict("hot"u8, 0, isLocked: true, now: 0); }
         }
 
-        Assert.Equal(Contention.MaxKeys, record.At(Contention.KeptMilliseconds - 1).Count());
-        Assert.Equal(100, record.At(0).First().Locked);
-        Assert.Empty(record.At(Contention.KeptMilliseconds));
-        record = record.With("hot"u8, 0, isLocked: true, Contention.KeptMilliseconds);
-        Assert.Equal(1, Assert.Single(record.At(Contention.KeptMilliseconds - 1)).Locked);
+        Assert.Equal(Contention.MaxKeys, record.KeysAt(Contention.RetentionMilliseconds - 1).Count());
+        Assert.Equal(100, record.KeysAt(0).First().LockConflicts);
+        Assert.Empty(record.KeysAt(Contention.RetentionMilliseconds));
+        record = record.WithConflict("hot"u8, 0, isLocked: true, Contention.RetentionMilliseconds);
+        Assert.Equal(1, Assert.Single(record.KeysAt(Contention.RetentionMilliseconds - 1)).LockConflicts);
     }
 
     private static ReadOnlyMemory<byte> Part(KvCompare[] conditions, params KvCommand.Op[] operations) =>

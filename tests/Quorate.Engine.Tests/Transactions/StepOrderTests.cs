@@ -28,13 +28,14 @@ public sealed class StepOrderTests
         Assert.Equal(isInTurn, StepOrder.IsInTurn(forget, coordinator.Writer, participant));
     }
 
-    private sealed class EmptyShard(LogIndex applied) : EmptyStore, IReadView, IOtherShards
+    private sealed class EmptyShard(LogIndex applied) : EmptyStore, IReadView, IStandbyShards
     {
         public LogIndex AppliedIndex => applied;
 
         public IStoreReader Flushed => this;
 
-        public bool Shows(ShardId shard, ShardFact fact) => applied >= fact.Applied && StepOrder.HasStep(fact, this);
+        public bool IsSatisfied(
+            ShardId shard, ShardDependency fact) => applied >= fact.Applied && StepOrder.HasStep(fact, this);
 
         public void Dispose()
         {

@@ -84,11 +84,11 @@ public sealed class AdminToolTests : IAsyncLifetime
     public async Task The_partitions_of_a_moving_shard_are_listed()
     {
         Assert.Empty((await _client.ExchangeAsync(new ListPartitionReassignmentsRequest())).Topics);
-        var old = new Placement(new(1), _door.Node.Node, ReplicaPart.Voter);
-        var added = new Placement(new(2), new(0xB2), ReplicaPart.Voter);
+        var old = new Placement(new(1), _door.Node.Node, ReplicaRole.Voter);
+        var added = new Placement(new(2), new(0xB2), ReplicaRole.Voter);
         await _door.Node.AddBrokerAsync(added.Node, 9093);
         var shard = new ShardPlacements(
-            FakeNode.Shard, [old with { Part = ReplicaPart.None }, added], LogIndex.Zero, [old], LogIndex.Zero);
+            FakeNode.Shard, [old with { Role = ReplicaRole.None }, added], LogIndex.Zero, [old], LogIndex.Zero);
         _door.Node.Placements = () => new(PlacementTable.Empty.With(shard), []);
         ListPartitionReassignmentsResponse.Partition move =
             (await _client.ExchangeAsync(new ListPartitionReassignmentsRequest())).Topics[0].Partitions[0];

@@ -183,8 +183,8 @@ public sealed class BrokerListTests : IDisposable
         Assert.Equal([("t", expected)], answer.NamedErrors());
     }
 
-    private static MemberFact Member(NodeId node) =>
-        new(node, IsLearner: false, IsHeard: true, IsInSync: true, IsLeader: false);
+    private static MemberHealth Member(NodeId node) =>
+        new(node, IsLearner: false, IsReachable: true, IsInSync: true, IsLeader: false);
 
     private async Task StartAsync()
     {

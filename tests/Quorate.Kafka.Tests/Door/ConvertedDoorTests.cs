@@ -100,7 +100,7 @@ public sealed class ConvertedDoorTests : IDisposable
     {
         await _wire.CreateTopicAsync("t");
         var epoch = new HistoryEpoch(1_800_000_000_000);
-        _door.Node.GivenUpMembers = [new(7)];
+        _door.Node.LostMembers = [new(7)];
         _door.Node.Fill(store =>
         {
             ((CheckedStore)store).AdmitsHostKeys = true;
@@ -122,17 +122,17 @@ public sealed class ConvertedDoorTests : IDisposable
 
     private void Split() => _door.Node.ApplyAsHost(static (machine, entry, store) =>
     {
-        ((ISplitMachine)machine).Split(SlotRange.LowestSplit, entry, store);
+        ((ISplitMachine)machine).Split(SlotRange.MinSplitSlot, entry, store);
         machine.Open(store);
     });
 
     private void ShardMap(int givenUp)
     {
-        var child = new KeyspaceGroup(new(9), new(SlotRange.LowestSplit, SlotRange.Count - 1));
+        var child = new KeyspaceGroup(new(9), new(SlotRange.MinSplitSlot, SlotRange.Count - 1));
         Keyspace splitting = _door.Node.Keyspaces.Find(FakeNode.Shard)! with
         {
             Splits = [new(FakeNode.Shard, child, [])],
-            GivenUpBeforeSharding = givenUp,
+            LostBeforeSharding = givenUp,
         };
         _door.Node.OtherKeyspaces = new(new(10), [splitting.AfterSplit()]);
     }

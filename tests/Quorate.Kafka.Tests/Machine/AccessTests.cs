@@ -72,7 +72,7 @@ public sealed class AccessTests
         var sent = new ByteWriter();
         SentCommand.Write(sent, StreamCaller.Node, ordered.Written);
         Assert.Equal(CommandUrgency.FreesSpace, _streams.Machine.UrgencyOf(sent.Written));
-        Assert.False(_streams.Machine.IsInTurn(sent.Written, new LaggingShards()));
+        Assert.False(_streams.Machine.AreDependenciesMet(sent.Written, new LaggingShards()));
 
         static void Delete(ByteWriter to)
         {
@@ -168,8 +168,8 @@ public sealed class AccessTests
         KvCommand.EncodeFrom(to, KvCaller.Member, bytes.Written);
     });
 
-    private sealed class LaggingShards : IOtherShards
+    private sealed class LaggingShards : IStandbyShards
     {
-        public bool Shows(ShardId shard, ShardFact fact) => false;
+        public bool IsSatisfied(ShardId shard, ShardDependency fact) => false;
     }
 }

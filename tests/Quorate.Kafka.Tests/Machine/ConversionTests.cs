@@ -157,7 +157,7 @@ public sealed class ConversionTests
             static eighth => Assert.Equal(8, eighth.Value));
         uint[] all = [.. StreamQueries.AllTopics(First.Store).SelectMany(static one => one.Topic.Partitions)];
         Assert.Distinct(all);
-        Assert.InRange(all.Min(PartitionSlots.SlotOf), SlotRange.LowestSplit, SlotRange.Count);
+        Assert.InRange(all.Min(PartitionSlots.SlotOf), SlotRange.MinSplitSlot, SlotRange.Count);
     }
 
     [Fact]
@@ -167,7 +167,7 @@ public sealed class ConversionTests
         string[] before = PartitionRows(First, slotted: false);
         First.ConvertRows();
         Assert.InRange(First.Machine.ConvertedPercent, 50, 60);
-        Assert.False(First.Machine.CanSplit(SlotRange.LowestSplit));
+        Assert.False(First.Machine.IsReadyToSplit(SlotRange.MinSplitSlot));
         Assert.Equal(FeatureLevel.FifthRelease, First.RestoreLevel);
         ShardsHarness.Restore(First);
         Assert.Equal(before, PartitionRows(First, slotted: false));
@@ -252,6 +252,6 @@ public sealed class ConversionTests
     private StreamsHarness Convert()
     {
         while (First.Machine.ConvertedPercent < 100) { First.ConvertRows(); }
-        return _shards.Split(First, SlotRange.LowestSplit);
+        return _shards.Split(First, SlotRange.MinSplitSlot);
     }
 }

@@ -171,7 +171,7 @@ public sealed class ShardedTransactionTests
         {
             IStateMachine machine = first.Machine;
             machine.ApplyTimer(new LogIndex(100), first.Clock, level, first.Store);
-            machine.Finish(first.Store);
+            machine.FlushBufferedWrites(first.Store);
         }
 
         byte[] reply = first.Do(to => EnlistPartitions.Write(to, "id", old.Producer, old.Epoch, [("t", 1)]));

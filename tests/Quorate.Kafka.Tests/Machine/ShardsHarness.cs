@@ -119,7 +119,7 @@ internal sealed class ShardsHarness
         SlotRange slots = index < 0 ? SlotRange.Part(0, Others.Count + 1) : Others[index].Slots;
         var child = new StreamsHarness(slots with { First = slot }) { Clock = parent.Clock };
         ISlotLayout layout = KafkaKind.Machine.Slots!;
-        Assert.True(parent.Machine.CanSplit(slot));
+        Assert.True(parent.Machine.IsReadyToSplit(slot));
         foreach ((byte[] key, byte[] value) in parent.Machine.Split(slot, parent.NextEntry(), parent.Store)
             .Concat(parent.Store.Records.Where(row => layout.SlotOf(row.Key) >= slot)))
         {

@@ -50,10 +50,10 @@ public sealed class AwayGroupTests
         int proposals = _all[3].Proposals;
         _node.Asked.Clear();
         Assert.Equal("$1 1 :1 $1 1", await client.DoTogether("GET a", "EXISTS a", "GET a"));
-        Assert.True(Assert.Single(_node.Asked).ChangesNothing);
+        Assert.True(Assert.Single(_node.Asked).IsRetryable);
         Assert.Equal(proposals, _all[3].Proposals);
         Assert.Equal(":2", await client.Do("INCR a"));
-        Assert.False(_node.Asked[^1].ChangesNothing);
+        Assert.False(_node.Asked[^1].IsRetryable);
 
         // More than is sent at once.
         string value = new('v', 3_000_000);

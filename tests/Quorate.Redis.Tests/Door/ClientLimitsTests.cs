@@ -93,7 +93,7 @@ public sealed class ClientLimitsTests
         machine.Apply(
             new(default(LogIndex).Next, HybridTime.FromUnixMilliseconds(1), node.Commands!.Single()) { Level = level },
             store, new());
-        machine.Finish(store);
+        machine.FlushBufferedWrites(store);
         Assert.Equal(enforced, $"{RedisSettings.Read(store, "maxclients")} {RedisSettings.Read(store, "timeout")}");
         Assert.Equal("3", RedisSettings.Read(store, "maxclients", level));
     }

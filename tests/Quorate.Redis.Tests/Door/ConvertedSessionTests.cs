@@ -136,7 +136,7 @@ public sealed class ConvertedSessionTests
     public async Task A_keyspace_becomes_a_cache_only_after_its_last_split()
     {
         Convert();
-        Publish(_whole.AfterSplit() with { WantedShards = 4 });
+        Publish(_whole.AfterSplit() with { TargetShardCount = 4 });
         Assert.Equal($"-{MemoryLimit.GrowingError}", await _client.Do("CONFIG SET maxmemory 1mb"));
         Publish(_whole.AfterSplit());
         Assert.Equal("+OK", await _client.Do("CONFIG SET maxmemory 1mb"));
@@ -187,7 +187,7 @@ public sealed class ConvertedSessionTests
             {
                 var splitter = (ISplitMachine)parent;
                 foreach ((byte[] row, byte[] value) in splitter.Split(slot, from)) { to.Put(row, value); }
-                using ICursor rows = from.OpenCursor(splitter.RowsOf(slot).Span, StoreRows.Upper);
+                using ICursor rows = from.OpenCursor(splitter.SlotStartKey(slot).Span, StoreRows.Upper);
                 for (bool isValid = rows.SeekFirst(); isValid; isValid = rows.Next()) { to.Put(rows.Key, rows.Value); }
                 child.Open(to);
             });

@@ -36,7 +36,8 @@ internal sealed class DoorCluster
 
     /// <summary>Sets the mode of one member. The others become full members.</summary>
     public void SetMode(Member member, MemberMode mode) => Shards.PlacementMap = PlacementTable.Empty.WithTraits(
-        PlacementTable.Empty.Traits.Add(member.Node, new(member.Node, "", 1) { Mode = mode, Until = long.MaxValue }));
+        PlacementTable.Empty.Traits.Add(
+            member.Node, new(member.Node, "", 1) { Mode = mode, MaintenanceEnd = long.MaxValue }));
 
     /// <summary>Lets time pass. The members that are alive renew their leases every second.</summary>
     public void Pass(int seconds)
@@ -100,10 +101,11 @@ internal sealed class DoorCluster
 
         private SpreadNode All => _cluster.Shards;
 
-        public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken) =>
-            await AskMemberAsync(HoldersOf(question.Shard)[0], question, cancellationToken);
+        public async ValueTask<ProposeResult?> CallShardAsync(
+            ShardRequest question, CancellationToken cancellationToken) =>
+            await CallMemberAsync(NodesHosting(question.Shard)[0], question, cancellationToken);
 
-        public async ValueTask<ProposeResult> AskMemberAsync(
+        public async ValueTask<ProposeResult> CallMemberAsync(
             NodeId member, ShardRequest question, CancellationToken stop)
         {
             _cluster.Calls++;
@@ -117,14 +119,14 @@ internal sealed class DoorCluster
 
         public bool IsConnectedTo(NodeId member) => !_cluster.Members.Any(one => one.Node == member && one.IsDead);
 
-        public bool Shows(ShardId shard) => !LacksSecondShard || shard == Keyspaces.Find("cache")!.Shard;
+        public bool CanServe(ShardId shard) => !LacksSecondShard || shard == Keyspaces.Find("cache")!.Shard;
 
-        public IReadOnlyList<NodeId> HoldersOf(ShardId shard) =>
-            [.. _cluster.Members.Where(member => member.Shows(shard)).Select(static member => member.Node)];
+        public IReadOnlyList<NodeId> NodesHosting(ShardId shard) =>
+            [.. _cluster.Members.Where(member => member.CanServe(shard)).Select(static member => member.Node)];
 
         public ShardStatus? StatusOf(ShardId shard) => All.StatusOf(shard)! with
         {
-            Members = [.. HoldersOf(shard).Select(static node => new ReplicaPlace(new(node.Value), node))],
+            Members = [.. NodesHosting(shard).Select(static node => new ReplicaLocation(new(node.Value), node))],
         };
 
         public ValueTask<ProposeResult> ProposeAsync(
@@ -138,8 +140,9 @@ internal sealed class DoorCluster
 
         public void Reclaim(ShardId shard) => All.Reclaim(shard);
 
-        public void Damaged(ShardId shard, CorruptFileException damage) => All.Damaged(shard, damage);
+        public void ReportCorruption(ShardId shard, CorruptFileException damage) => All.ReportCorruption(shard, damage);
 
-        public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => All.HandOverAsync(shard, to);
+        public ValueTask<bool> TransferLeadershipAsync(
+            ShardId shard, NodeId to) => All.TransferLeadershipAsync(shard, to);
     }
 }

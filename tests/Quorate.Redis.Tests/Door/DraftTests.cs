@@ -179,7 +179,7 @@ public sealed class DraftTests
         var areHeld = new ConcurrentQueue<bool>();
         for (int shard = 0; shard < 4; shard++)
         {
-            _node[shard].BeforeProposal = _ => areHeld.Enqueue(ProposalBurst.IsOpen && DoorThread.HasMore);
+            _node[shard].BeforeProposal = _ => areHeld.Enqueue(ProposalBatcher.IsOpen && DoorThread.HasMoreRequests);
         }
 
         await _client.DoTogether("MSET a 1 b 1 c 1 d 1", "DBSIZE");

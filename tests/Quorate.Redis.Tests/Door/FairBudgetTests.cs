@@ -58,11 +58,12 @@ public sealed class FairBudgetTests
     [Fact]
     public async Task A_large_read_does_not_wait_for_all_those_of_another_keyspace()
     {
-        using SemaphoreSlim gate = new(1, 1), line = LargeCommandTurn.NewLine();
-        List<LargeCommandTurn> turns = [.. "aaaa".Select(_ => new LargeCommandTurn(gate) { Line = line }), new(gate)];
-        List<Task> claims = turns.ConvertAll(static turn => turn.Claim());
-        turns[0].Return();
-        turns[1].Return();
+        using SemaphoreSlim gate = new(1, 1), line = LargeCommandLock.NewGroupGate();
+        List<LargeCommandLock> turns =
+            [.. "aaaa".Select(_ => new LargeCommandLock(gate) { GroupGate = line }), new(gate)];
+        List<Task> claims = turns.ConvertAll(static turn => turn.AcquireAsync());
+        turns[0].Release();
+        turns[1].Release();
         Assert.Same(claims[^1], await Task.WhenAny(claims[2..]));
     }
 

@@ -108,7 +108,7 @@ public sealed class MovingListenerTests
     }
 
     private void BeginMove() => _all.PlacementMap = PlacementTable.Empty.With(
-        new(First, [new(new(1), _leaving.Node, ReplicaPart.None)], default, [], default));
+        new(First, [new(new(1), _leaving.Node, ReplicaRole.None)], default, [], default));
 
     // Returns the client at the next member, or null if that has refused it.
     private async Task<RespClient?> MoveAsync()

@@ -42,7 +42,7 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
     /// <summary>Its clients go on at another member once it lacks the first group.</summary>
     public bool SendsClientsOn { get; set; }
 
-    public ICallConnections? Calls => SendsClientsOn ? new NoConnections() : null;
+    public ICallConnections? CallConnections => SendsClientsOn ? new NoConnections() : null;
 
     public ClusterId Cluster => all.Cluster;
 
@@ -54,7 +54,7 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
 
     public KeyspaceList Keyspaces => all.Keyspaces;
 
-    public async ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)
+    public async ValueTask<ProposeResult?> CallShardAsync(ShardRequest question, CancellationToken cancellationToken = default)
     {
         lock (Asked) { Asked.Add(question); }
         if (BeforeAsk is { } before) { await before(question); }
@@ -64,29 +64,29 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
         return answer;
     }
 
-    public bool Shows(ShardId shard) => !Away.Contains(shard);
+    public bool CanServe(ShardId shard) => !Away.Contains(shard);
 
     public ValueTask<ProposeResult> ProposeAsync(ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
-        Shows(shard) || HasOthersDo ? all.ProposeAsync(shard, command, cancellationToken) : new(new ProposeResult(RequestOutcome.NoShard, default));
+        CanServe(shard) || HasOthersDo ? all.ProposeAsync(shard, command, cancellationToken) : new(new ProposeResult(RequestOutcome.NoShard, default));
 
     public ValueTask<ReadResult> ReadAsync(ShardId shard, ReadLevel level, CancellationToken cancellationToken = default) =>
-        Shows(shard) ? all.ReadAsync(shard, level, cancellationToken) : new(new ReadResult(RequestOutcome.NoShard, null));
+        CanServe(shard) ? all.ReadAsync(shard, level, cancellationToken) : new(new ReadResult(RequestOutcome.NoShard, null));
 
     public IDisposable Subscribe(ShardId shard, Action published) => all.Subscribe(shard, published);
 
     public void Reclaim(ShardId shard) => all.Reclaim(shard);
 
-    public void Damaged(ShardId shard, CorruptFileException damage) => all.Damaged(shard, damage);
+    public void ReportCorruption(ShardId shard, CorruptFileException damage) => all.ReportCorruption(shard, damage);
 
-    public ShardStatus? StatusOf(ShardId shard) => Shows(shard) ? all.StatusOf(shard) : null;
+    public ShardStatus? StatusOf(ShardId shard) => CanServe(shard) ? all.StatusOf(shard) : null;
 
-    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => all.HandOverAsync(shard, to);
+    public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to) => all.TransferLeadershipAsync(shard, to);
 
     private sealed class NoConnections : ICallConnections
     {
         public ImmutableArray<NodeId> Peers => [];
 
-        public Action<CallConnection>? Taker
+        public Action<CallConnection>? AcceptHandler
         {
             set { }
         }

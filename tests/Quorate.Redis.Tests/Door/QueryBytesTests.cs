@@ -227,7 +227,7 @@ public sealed class QueryBytesTests
 
     private static string[] Describe((ShardRequest Request, ProposeResult Answer) call) =>
     [
-        $"{(call.Request.ChangesNothing ? "repeatable" : "once")} {Convert.ToHexString(call.Request.Body.Span)}",
+        $"{(call.Request.IsRetryable ? "repeatable" : "once")} {Convert.ToHexString(call.Request.Body.Span)}",
         $"{call.Answer.Outcome} {Convert.ToHexString(call.Answer.Reply.Span)}",
     ];
 

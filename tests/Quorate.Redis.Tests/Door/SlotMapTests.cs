@@ -160,7 +160,8 @@ public sealed class SlotMapTests
         KeyspaceGroup first = all[0] with { Slots = new(0, all[merged - 1].Slots.Last) };
         KeyspaceList list = _cluster.Shards.Keyspaces;
         _cluster.Shards.Keyspaces =
-            new(list.Next, [list.Find("cache")! with { Groups = [first, .. all[merged..]], WantedShards = wanted }]);
+            new(list.Next,
+                [list.Find("cache")! with { Groups = [first, .. all[merged..]], TargetShardCount = wanted }]);
     }
 
     private async Task PublishAsync(params int[] members)

@@ -89,7 +89,7 @@ public sealed class ChunkReadTests
         using var cluster = new ChunkCluster(4);
         StoredBody body = cluster.Put(Bytes);
         cluster.Placements[body.Chunks[0].Volume] =
-            [new(new(2), new(2), ReplicaPart.Learner), new(new(4), new(4), ReplicaPart.Voter)];
+            [new(new(2), new(2), ReplicaRole.Learner), new(new(4), new(4), ReplicaRole.Voter)];
         cluster.AssertReads(Bytes, body, 3);
     }
 

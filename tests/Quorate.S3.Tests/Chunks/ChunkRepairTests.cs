@@ -35,7 +35,7 @@ public sealed class ChunkRepairTests
             Assert.Equal(ChunkStatus.Failed, Repair(shape));
             Assert.Equal(ChunkStatus.Damaged, Inspect()); // The suspect copy stays until a good one is synced.
 
-            member.Disk.Mend();
+            member.Disk.ClearFaults();
             Assert.Equal(ChunkStatus.Ok, Repair(shape));
             member.Disk.Crash();
             Assert.Equal(ChunkStatus.Ok, Inspect());
@@ -68,9 +68,9 @@ public sealed class ChunkRepairTests
     {
         using var cluster = new ChunkCluster(1);
         SimDisk disk = cluster[0].Disk;
-        disk.OnlySaysThatItSyncs = true;
+        disk.IgnoresSyncs = true;
         StoredBody body = cluster.Put(Bytes);
-        disk.OnlySaysThatItSyncs = false;
+        disk.IgnoresSyncs = false;
         disk.Open(ChunkMember.PathOf(body) + ChunkFile.TemporarySuffix, OpenMode.Create).Dispose();
         (ChunkId id, (ShardId volume, _, _)) = cluster.Rows.Single();
         Assert.Equal([id], cluster.Run(cluster[0].Service.Files.ListAsync(volume)));

@@ -59,7 +59,7 @@ public sealed class ChunkWriteTests
 
         ValueTask<int> ReadAsync(Memory<byte> buffer)
         {
-            if (cluster.Rows.Count > 0) { cluster[0].GivenUpMembers = [cluster[2].Node]; }
+            if (cluster.Rows.Count > 0) { cluster[0].LostMembers = [cluster[2].Node]; }
             return source(buffer);
         }
     }

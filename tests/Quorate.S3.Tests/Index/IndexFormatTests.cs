@@ -68,7 +68,7 @@ public class IndexFormatTests
                 machine.Open(store);
                 var stamp = HybridTime.FromUnixMilliseconds(index.Wall);
                 machine.Apply(new(new(1), stamp, Damage(command, random), index.Clock), store, reply);
-                machine.Finish(store);
+                machine.FlushBufferedWrites(store);
                 Assert.True(Enum.IsDefined(IndexReply.Read(reply.Written).Status));
                 Assert.True(store.Records.All(static row => IndexDump.IsWellFormed(row.Key, row.Value)));
                 machine.ApplyTimer(new(2), 1L << 50, store);
@@ -86,14 +86,14 @@ public class IndexFormatTests
         var machine = new IndexMachine();
         machine.Open(target);
         machine.Apply(new(new(1), default, new RaiseEpoch(TimeSpan.Zero).ToBytes()), target, new());
-        machine.Finish(target);
+        machine.FlushBufferedWrites(target);
         Assert.True(machine.Restore.IsUnused(target));
         Assert.False(machine.Restore.IsUnused(index.Store));
 
         foreach (IndexCommand command in Script(index)) { index.Ok(command); }
         foreach ((byte[] key, byte[] value) in index.Rows())
         {
-            bool cutsKey = value.Length == 0 || machine.IsBulk(key);
+            bool cutsKey = value.Length == 0 || machine.UsesValueFile(key);
             Exception failure = Assert.ThrowsAny<Exception>(() =>
                 machine.Restore.Add(key.AsSpan(..^(cutsKey ? 1 : 0)), value.AsSpan(..^(cutsKey ? 0 : 1)), target));
             Assert.True(MalformedRecord.MayCause(failure));

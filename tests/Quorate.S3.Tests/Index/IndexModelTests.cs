@@ -22,7 +22,8 @@ public class IndexModelTests
     public void The_index_agrees_with_a_model_through_flushes_and_compactions()
     {
         var machine = new IndexMachine();
-        var keys = new EngineKeys(machine.FilterPrefixLength, machine.CreateCompactionFilter, IsBulk: machine.IsBulk);
+        var keys =
+            new EngineKeys(machine.FilterPrefixLength, machine.CreateCompactionFilter, IsBulk: machine.UsesValueFile);
         var tiny = new EngineOptions { MemTableBytes = 4096, BlockBytes = 256, FileBytes = 2048, Level0Files = 2 };
         using var engine = StorageEngine.Open(new SimDisk(), "index", tiny, keys);
         int jobs = 0;

@@ -196,7 +196,8 @@ public class StorageUpkeepTests
         cluster.Pass(10);
         Assert.Equal((3, 3), cluster.StateOf(stuck));
 
-        bool CanSpare() => cluster.Ledger.Machine.CanSpare(new(3), LedgerHarness.Replicas("12"), static _ => true);
+        bool CanSpare() =>
+            cluster.Ledger.Machine.CanRemoveReplica(new(3), LedgerHarness.Replicas("12"), static _ => true);
     }
 
     [Fact]

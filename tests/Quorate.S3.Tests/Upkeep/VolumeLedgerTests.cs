@@ -201,5 +201,5 @@ public class VolumeLedgerTests
         LedgerCommands.Has(new(replica), [(Id(chunk), fragment)]);
 
     private bool CanSpare(ulong leaving, string heard) =>
-        _ledger.Machine.CanSpare(new(leaving), _ledger.Voters, Replicas(heard).Contains);
+        _ledger.Machine.CanRemoveReplica(new(leaving), _ledger.Voters, Replicas(heard).Contains);
 }

@@ -86,7 +86,7 @@ internal sealed class BackedUpShard : IBackupSource, IDisposable
         foreach (string name in _disk.List(Name).Where(ValueFormat.IsName))
         {
             using IFile file = _disk.Open($"{Name}/{name}", OpenMode.ReadWrite);
-            long end = ValueHashes.ReadStart(file, TableInspector.NumberOf(name)!.Value)!.Value;
+            long end = ValueHashes.ReadHashesOffset(file, TableInspector.NumberOf(name)!.Value)!.Value;
             file.Write(ValueFormat.HeaderBytes, new byte[end - ValueFormat.HeaderBytes]);
         }
     }

@@ -70,7 +70,7 @@ public sealed class PackTests : IDisposable
             machine.Apply(new(new(i + 1UL), default, command.Written, 0), shard.Engine, new ByteWriter());
         }
 
-        machine.Finish(shard.Engine);
+        machine.FlushBufferedWrites(shard.Engine);
         shard.Flush();
         var place = new SimBackupPlace(_bucket, segmentWeight: 2048);
         using IReadView view = shard.Engine.OpenReadView();
@@ -117,7 +117,7 @@ public sealed class PackTests : IDisposable
         shard.Flush();
         await BackUpAsync(shard, _bucket);
         shard.Put(7, 600);
-        shard.Engine.RequestReclaim();
+        shard.Engine.RequestFullCompaction();
         shard.Flush();
         long before = shard.Counter.Rows;
         Assert.Equal(605, CopiedBy(await BackUpAsync(shard, _bucket)));

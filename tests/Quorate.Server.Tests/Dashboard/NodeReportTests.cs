@@ -23,7 +23,7 @@ public sealed class NodeReportTests
         for (int i = 0; i < 3; i++)
         {
             int at = i;
-            NodeRuntime node = nodes.Start(i + 1, options => options with { Peer = options.Peer with { Answer = question => reports[at]?.Answer(question.Span) ?? [] } });
+            NodeRuntime node = nodes.Start(i + 1, options => options with { Peer = options.Peer with { QuestionHandler = question => reports[at]?.Answer(question.Span) ?? [] } });
             reports[i] = new NodeReport(node, node.Counters, log, "1.2.3") { Details = node.DetailsAsync };
         }
 

@@ -29,7 +29,7 @@ public sealed class DoorHostTests : IDisposable
         _authority.Issue("server", hosts: ["127.0.0.1"]);
         _authority.Issue("alice");
         var door = new TestDoor([Port("redis", "cache"), Port("rediss", "cache", isTls: true)], AnswerLinesAsync);
-        await using DoorHost host = await Start(door, new CertificateReloader(_authority.Options("server") with { NamesUsers = true }, "client", _log));
+        await using DoorHost host = await Start(door, new CertificateReloader(_authority.Options("server") with { UsesCommonNameAsUser = true }, "client", _log));
 
         using TcpClient plain = await Connect(host.Addresses[0]);
         Assert.Equal("hello, redis cache - True\n", await Ask(plain.GetStream(), "hello\n"));

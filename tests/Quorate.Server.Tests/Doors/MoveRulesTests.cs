@@ -18,7 +18,8 @@ public sealed class MoveRulesTests
         (PlacementReport report, NodeId[] holders, NodeId[] others) = Settled(new(5, shards: 1, copies: 3));
         (NodeId from, NodeId to) = (holders[0], others[0]);
         Assert.Null(Objection(report, from, to));
-        Assert.Null(Objection(With(report, from, static member => member with { Silence = 60_000 }), from, to));
+        Assert.Null(
+            Objection(With(report, from, static member => member with { UnreachableMilliseconds = 60_000 }), from, to));
         Expect($"n{others[1].Value} holds no replica", Objection(report, others[1], to));
         Expect("already", Objection(report, from, holders[1]));
         Expect("already", Objection(report, from, from));
@@ -28,7 +29,7 @@ public sealed class MoveRulesTests
         Expect("is a learner", Receiver(static member => member with { IsVoter = false }));
         Expect("is being drained", Receiver(static member => member with { Mode = MemberMode.Leaving }));
         Expect("is in maintenance", Receiver(static member => member with { Mode = MemberMode.Maintenance }));
-        Expect("is unreachable", Receiver(static member => member with { Silence = 60_000 }));
+        Expect("is unreachable", Receiver(static member => member with { UnreachableMilliseconds = 60_000 }));
         Expect("is unreachable", Receiver(static member => member with { Load = null }));
         Expect(
             "more than 85% full",
@@ -49,7 +50,8 @@ public sealed class MoveRulesTests
         Expect("are changing", Objection(report with { Table = report.Table.With(placed with { Members = placed.Members.RemoveAt(2) }) }, from, to));
         Expect("are changing", Objection(new PlannedCluster(5, shards: 1, copies: 3).Report(), from, to)); // Two are yet to give theirs up.
         PlacementReport withoutQuorum = holders.Skip(1).Aggregate(
-            report, static (known, node) => With(known, node, static member => member with { Silence = 60_000 }));
+            report, static (known, node) =>
+                With(known, node, static member => member with { UnreachableMilliseconds = 60_000 }));
         Expect("no quorum", Objection(withoutQuorum, from, to));
 
         PlacementReport everywhere = new PlannedCluster(5, shards: 1, copies: 0).Report();
@@ -82,7 +84,7 @@ public sealed class MoveRulesTests
     {
         cluster.Settle();
         PlacementReport report = cluster.Report();
-        NodeId[] holders = PlanDraft.HoldersOf(report.Table.Find(Shard)!);
+        NodeId[] holders = PlanDraft.HostsOf(report.Table.Find(Shard)!);
         return (report, holders, [.. report.Nodes.Select(static member => member.Node).Except(holders)]);
     }
 

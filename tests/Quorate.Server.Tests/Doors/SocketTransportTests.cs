@@ -281,7 +281,7 @@ public sealed class SocketTransportTests : IAsyncDisposable
             GoInline(server);
             _ = Then(server.Transport.Input.ReadAsync(), () =>
             {
-                DoorThread.WillWait();
+                DoorThread.BeforeBlocking();
                 Interlocked.Increment(ref waiting);
                 disk.Wait(Longest);
             });

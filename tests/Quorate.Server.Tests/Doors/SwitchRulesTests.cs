@@ -33,7 +33,8 @@ public sealed class SwitchRulesTests
 
     [Fact]
     public void A_standby_member_with_a_full_disk_cannot_take_over() => Assert.Contains(
-        "n2 refuses writes", Objection("fast", MemberMode.Full, PlacementPlan.Refuses), StringComparison.Ordinal);
+        "n2 refuses writes", Objection("fast", MemberMode.Full, PlacementPlan.RefusalPressure),
+        StringComparison.Ordinal);
 
     // Member 1 holds a shard that is tied to the label "fast". Member 2 stands by.
     private static string? Objection(string standbyLabel, MemberMode mode, int standbyPressure = 0)
@@ -44,9 +45,9 @@ public sealed class SwitchRulesTests
             Labels = MemberLabels.Parse(standbyLabel),
             Standby = StandbyRole.Standby,
         };
-        ImmutableArray<Placement> replicas = [new(new(1), full.Node, ReplicaPart.Voter)];
+        ImmutableArray<Placement> replicas = [new(new(1), full.Node, ReplicaRole.Voter)];
         PlacementTable table = PlacementTable.Empty
-            .With(new(ShardId.First, replicas, new(1), replicas, new(1)) { Copies = 1, Label = "fast" })
+            .With(new(ShardId.First, replicas, new(1), replicas, new(1)) { ReplicationFactor = 1, Label = "fast" })
             .WithTraits(PlacementTable.Empty.Traits.Add(full.Node, full).Add(standby.Node, standby));
         var report = new PlacementReport(
             table,

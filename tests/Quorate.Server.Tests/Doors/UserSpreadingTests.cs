@@ -63,7 +63,7 @@ public sealed class UserSpreadingTests
         Assert.Equal("a", Assert.Single(progress.Late));
     }
 
-    private static AccessMark Mark(ulong sequence) => new(sequence, sequence, IsLocked: false);
+    private static AccessVersion Mark(ulong sequence) => new(sequence, sequence, IsLocked: false);
 
     private static SpreadPass Pass(params CopyResult[] copies) => new(copies, IsLocked: false, []);
 }

@@ -13,7 +13,7 @@ public sealed class AutoTlsTests
     public async Task A_refused_start_makes_no_certificates()
     {
         using var directory = new TempDirectory();
-        using DataDirectoryLock held = DataDirectoryLock.Take(directory.Path);
+        using DataDirectoryLock held = DataDirectoryLock.Acquire(directory.Path);
         (string Flag, string Value)[] flags =
         [
             ("data-dir", directory.Path), ("listen-client-urls", "https://127.0.0.1:2379"), ("auto-tls", "true"),

@@ -24,7 +24,7 @@ public class SettingsTests
         Assert.Equal(1000, settings.ElectionMilliseconds);
         Assert.Equal(10, settings.Raft.HeartbeatTicks);
         Assert.Equal(100, settings.Raft.ElectionTicks);
-        Assert.Empty(settings.Raft.Problems());
+        Assert.Empty(settings.Raft.Validate());
     }
 
     // Each line: a setting, a wrong value, and words that the message must have beside the setting's name.

@@ -116,7 +116,7 @@ public class Http2ConnectionTests
     {
         await using EtcdDoor door = await EtcdDoor.Open();
         int inBurst = 0;
-        door.Node.BeforeProposal = _ => Interlocked.Add(ref inBurst, ProposalBurst.IsOpen ? 1 : 0);
+        door.Node.BeforeProposal = _ => Interlocked.Add(ref inBurst, ProposalBatcher.IsOpen ? 1 : 0);
         await Task.WhenAll(door.Put("a", "1"), door.Put("b", "2"));
         Assert.Equal(2, inBurst);
     }

@@ -45,7 +45,7 @@ public sealed class KindCleanupTests
             Assert.Equal(left, store.Records.Count(static row => ClientOutcomes.IsWellFormed(row.Value)));
         }
 
-        Assert.All(machine.Cleanups, static cleanup => Assert.Null(cleanup.Due));
+        Assert.All(machine.Cleanups, static cleanup => Assert.Null(cleanup.NextExpiry));
     }
 
     [Fact]
@@ -63,17 +63,17 @@ public sealed class KindCleanupTests
             Assert.Equal(left, shard.Count(RowKind.StreamRecord));
         }
 
-        Assert.All(shard.Machine.Cleanups, static cleanup => Assert.Null(cleanup.Due));
+        Assert.All(shard.Machine.Cleanups, static cleanup => Assert.Null(cleanup.NextExpiry));
     }
 
     private static void Clean(IStateMachine machine, CheckedStore store, long clock)
     {
-        foreach (Cleanup cleanup in machine.Cleanups.Where(one => one.Due <= clock))
+        foreach (Cleanup cleanup in machine.Cleanups.Where(one => one.NextExpiry <= clock))
         {
             do { cleanup.Apply(cleanup.Position.Span, clock, store); }
             while (!cleanup.Position.IsEmpty);
         }
 
-        machine.Finish(store);
+        machine.FlushBufferedWrites(store);
     }
 }

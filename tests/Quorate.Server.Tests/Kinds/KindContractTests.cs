@@ -91,10 +91,10 @@ public sealed partial class KindContractTests
         {
             index = index.Next;
             machine.UrgencyOf(command);
-            machine.StandsAlone(command);
+            machine.NeedsOwnEntry(command);
             machine.PrefetchFor(command, store);
             machine.Apply(new CommittedCommand(index, HybridTime.FromUnixMilliseconds(1), command), store, new());
-            machine.Finish(store);
+            machine.FlushBufferedWrites(store);
             return StateHash.Of(machine, store);
         }
     }
@@ -131,7 +131,7 @@ public sealed partial class KindContractTests
             index = index.Next;
             machine.PrefetchFor(command, store);
             machine.Apply(new CommittedCommand(index, HybridTime.FromUnixMilliseconds(1), command), store, new());
-            machine.Finish(store);
+            machine.FlushBufferedWrites(store);
         }
     }
 
@@ -284,7 +284,7 @@ public sealed partial class KindContractTests
         {
             string member = Three.First(name =>
                 cluster.NodeOf(name).Keyspaces.Find(kind.Name) is not { } keyspace
-                || !cluster.NodeOf(name).Shows(keyspace.Shard));
+                || !cluster.NodeOf(name).CanServe(keyspace.Shard));
             using KindConnection client = cluster.Connect(kind, member);
             await step(ledgers[kind], client);
         }));

@@ -26,7 +26,7 @@ public sealed class KindSpaceTests
         await using var cluster = new KindCluster(KindSample.All, "a")
         {
             Settings = [(SettingKeys.MemTableBytes, "1048576")],
-            Machine = new NodeSurroundings
+            Machine = new NodeEnvironment
             {
                 Files = path => new RealFileSystem(root = path),
                 Space = () => new(1L << 30, isLimited && TableBytes(root!) > 3 * ValueBytes ? 0 : 1L << 30),

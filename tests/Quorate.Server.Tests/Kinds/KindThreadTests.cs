@@ -43,12 +43,12 @@ public sealed class KindThreadTests
                 var reply = new ByteWriter();
                 index = index.Next;
                 machine.Apply(new CommittedCommand(index, HybridTime.FromUnixMilliseconds(1), command), store, reply);
-                machine.Finish(store);
+                machine.FlushBufferedWrites(store);
                 hash.Add(reply.Written);
             }
 
             hash.Add(StateHash.Of(machine, store));
-            machine.Rest();
+            machine.TrimMemory();
             return hash.Value;
         }
     }

@@ -10,14 +10,14 @@ public sealed class DataDirectoryLockTests
     public void A_second_holder_is_refused_and_told_the_process_of_the_first()
     {
         using var directory = new TempDirectory();
-        using (DataDirectoryLock.Take(directory.Path))
+        using (DataDirectoryLock.Acquire(directory.Path))
         {
-            var refusal = Assert.Throws<DataDirectoryInUseException>(() => DataDirectoryLock.Take(directory.Path));
+            var refusal = Assert.Throws<DataDirectoryInUseException>(() => DataDirectoryLock.Acquire(directory.Path));
             Assert.Contains($"process {Environment.ProcessId}", refusal.Message, StringComparison.Ordinal);
             Assert.Contains(directory.Path, refusal.Message, StringComparison.Ordinal);
         }
 
-        DataDirectoryLock.Take(directory.Path).Dispose();
+        DataDirectoryLock.Acquire(directory.Path).Dispose();
     }
 
     [Fact]
@@ -25,6 +25,6 @@ public sealed class DataDirectoryLockTests
     {
         using var directory = new TempDirectory();
         File.WriteAllText(Path.Combine(directory.Path, DataDirectoryLock.FileName), "99999999999 and more than a pid");
-        DataDirectoryLock.Take(directory.Path).Dispose();
+        DataDirectoryLock.Acquire(directory.Path).Dispose();
     }
 }

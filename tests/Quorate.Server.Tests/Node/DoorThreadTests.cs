@@ -25,14 +25,14 @@ public sealed class DoorThreadTests
         int owing = 0;
         void Write(int writer)
         {
-            if (writer != 0) { DoorThread.Lend(static () => { }); }
+            if (writer != 0) { DoorThread.AllowInlineWork(static () => { }); }
 
             // The others may be awake whenever a lent thread comes. Once they have nothing more to do, it finds them asleep.
             for (int i = 0; i < Each || (writer == 1 && i < 100 * Each && Volatile.Read(ref owing) == 0); i++)
             {
                 Task<ProposeResult> writing = Begin(node, $"key{writer}-{i} {i}");
-                if (DoorThread.IsOwing) { Interlocked.Increment(ref owing); }
-                DoorThread.DoOwed();
+                if (DoorThread.HasClaimedWork) { Interlocked.Increment(ref owing); }
+                DoorThread.RunClaimedWork();
                 Assert.Equal(RequestOutcome.Done, Nodes.Result(writing).Outcome);
                 if (i % 50 == 0) { RealTime.Pass(30); } // The log's thread falls asleep, and prepares the next segment.
             }
@@ -54,20 +54,20 @@ public sealed class DoorThreadTests
     {
         using var nodes = new Nodes(1);
         FailingFiles? files = null;
-        NodeRuntime node = nodes.Start(1, surroundings: new NodeSurroundings { Files = root => files = new FailingFiles(new RealFileSystem(root)) });
+        NodeRuntime node = nodes.Start(1, surroundings: new NodeEnvironment { Files = root => files = new FailingFiles(new RealFileSystem(root)) });
         nodes.Set(1, "a", "1");
         RealTime.Pass(100); // All threads sleep, so the next write is the lent thread's.
         OnThreads(1, _ =>
         {
-            DoorThread.Lend(static () => { });
+            DoorThread.AllowInlineWork(static () => { });
             files!.FailSyncsWith = new DiskException(DiskFault.Failed, "sync", "wal", "planted");
             Task<ProposeResult> writing = Begin(node, "a 2");
-            DoorThread.DoOwed();
+            DoorThread.RunClaimedWork();
             Assert.Equal(RequestOutcome.Unknown, Nodes.Result(writing).Outcome);
             Assert.Equal(1, Nodes.Result(node.Fatal).ExitCode);
             files.FailSyncsWith = null;
             Task<ProposeResult> late = Begin(node, "a 3");
-            DoorThread.DoOwed();
+            DoorThread.RunClaimedWork();
             Assert.Equal(RequestOutcome.Stopping, Nodes.Result(late).Outcome);
         });
         Assert.Equal(1, files!.SyncsAfterFailure);
@@ -118,14 +118,14 @@ public sealed class DoorThreadTests
         nodes.Set(1, "a", "1");
         OnThreads(1, _ =>
         {
-            DoorThread.Lend(static () => { });
+            DoorThread.AllowInlineWork(static () => { });
             Eventually.True(() =>
             {
                 Task<ProposeResult> first = Begin(node, $"a {new string('x', 80_000)}");
-                bool wasOwing = DoorThread.IsOwing;
+                bool wasOwing = DoorThread.HasClaimedWork;
                 Task<ProposeResult> second = Begin(node, $"b {new string('x', 80_000)}");
-                bool hasLeft = wasOwing && !DoorThread.IsOwing;
-                DoorThread.DoOwed();
+                bool hasLeft = wasOwing && !DoorThread.HasClaimedWork;
+                DoorThread.RunClaimedWork();
                 Assert.All([first, second], static one => Assert.Equal(RequestOutcome.Done, Nodes.Result(one).Outcome));
                 return hasLeft;
             });
@@ -141,13 +141,13 @@ public sealed class DoorThreadTests
         string value = new('x', 1024);
         OnThreads(1, _ =>
         {
-            DoorThread.Lend(static () => { });
+            DoorThread.AllowInlineWork(static () => { });
             Eventually.True(() =>
             {
                 long before = node.Counters().Syncs.Count;
                 Task<ProposeResult>[] writes = [.. Enumerable.Range(0, 64).Select(i => Begin(node, $"k{i} {value}"))];
-                bool haveWaited = DoorThread.IsOwing && node.Counters().InboxRequests == writes.Length;
-                DoorThread.DoOwed();
+                bool haveWaited = DoorThread.HasClaimedWork && node.Counters().InboxRequests == writes.Length;
+                DoorThread.RunClaimedWork();
                 Assert.All(writes, static one => Assert.Equal(RequestOutcome.Done, Nodes.Result(one).Outcome));
                 return haveWaited && node.Counters().Syncs.Count == before + 1;
             });
@@ -171,14 +171,14 @@ public sealed class DoorThreadTests
         });
         OnThreads(1, _ =>
         {
-            DoorThread.Lend(static () => { });
+            DoorThread.AllowInlineWork(static () => { });
             Eventually.True(() =>
             {
                 long before = node.Counters().Syncs.Count;
                 Task<ProposeResult>[] writes = [.. shards.Select(id => Begin(node, "a 1", id))];
                 bool haveWaited = node.Counters().InboxRequests == shards.Length;
-                DoorThread.DoOwed();
-                Assert.False(DoorThread.IsOwing);
+                DoorThread.RunClaimedWork();
+                Assert.False(DoorThread.HasClaimedWork);
                 Assert.All(writes, static one => Assert.Equal(RequestOutcome.Done, Nodes.Result(one).Outcome));
                 return haveWaited && node.Counters().Syncs.Count == before + 1;
             });
@@ -211,7 +211,7 @@ public sealed class DoorThreadTests
             pending.Add(read);
         }
 
-        foreach (PendingRead read in pending) { read.Complete(RequestOutcome.Done, new View { ReadsDisk = readsDisk }); }
+        foreach (PendingRead read in pending) { read.Complete(RequestOutcome.Done, new View { BenefitsFromPrefetch = readsDisk }); }
         groups.ForEach(static group => group.Execute());
         Assert.True(done.Wait(Eventually.Deadline), "no answer");
         string[] reads = [.. Enumerable.Repeat("reads", Reads)];
@@ -250,7 +250,7 @@ public sealed class DoorThreadTests
     // Shows nothing.
     private sealed class View : IReadView
     {
-        public bool ReadsDisk { get; init; }
+        public bool BenefitsFromPrefetch { get; init; }
 
         public LogIndex AppliedIndex => LogIndex.Zero;
 

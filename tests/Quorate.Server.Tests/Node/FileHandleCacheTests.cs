@@ -87,12 +87,12 @@ public sealed class FileHandleCacheTests : IDisposable
     public void A_file_without_a_name_is_not_closed_again()
     {
         var room = new FileHandleCache(1, Open);
-        ReadFile[] files = [.. Enumerable.Range(0, 3).Select(i => new ReadFile(PathOf(i), Open(PathOf(i)), new DiskWaits(), room))];
-        foreach (ReadFile file in files) { room.Add(file); } // The first is closed.
+        ReadOnlyFile[] files = [.. Enumerable.Range(0, 3).Select(i => new ReadOnlyFile(PathOf(i), Open(PathOf(i)), new ReadLatencyMonitor(), room))];
+        foreach (ReadOnlyFile file in files) { room.Add(file); } // The first is closed.
         room.Pin(PathOf(0));
-        room.Open(files[0]);
-        foreach (ReadFile file in files) { Assert.Equal(2, file.Read(0, new byte[2])); }
-        foreach (ReadFile file in files) { file.Dispose(); }
+        room.Reopen(files[0]);
+        foreach (ReadOnlyFile file in files) { Assert.Equal(2, file.Read(0, new byte[2])); }
+        foreach (ReadOnlyFile file in files) { file.Dispose(); }
 
         SafeFileHandle Open(string path) => File.OpenHandle(Path.Combine(_directory.Path, path));
     }

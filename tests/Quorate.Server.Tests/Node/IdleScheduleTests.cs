@@ -106,7 +106,7 @@ public sealed class IdleScheduleTests
     {
         _worked += TimeSpan.FromMilliseconds(milliseconds);
         IdleStep step = _schedule.Next(_worked, _requests, _rested, _unflushed);
-        if (step == IdleStep.Collect) { _schedule.Collected(); }
+        if (step == IdleStep.Collect) { _schedule.OnCollected(); }
         return step;
     }
 }

@@ -12,7 +12,7 @@ public sealed class InboxPauseTests
     private int _notices;
     private volatile int _taken = -1;
 
-    public InboxPauseTests() => _inbox = new(100, 100_000) { Paused = () => Interlocked.Increment(ref _notices) };
+    public InboxPauseTests() => _inbox = new(100, 100_000) { OnPaused = () => Interlocked.Increment(ref _notices) };
 
     [Fact]
     public void A_sleeping_loop_pauses_at_once_and_nobody_runs_it_until_it_resumes()
@@ -28,7 +28,7 @@ public sealed class InboxPauseTests
     [Fact]
     public void A_running_loop_pauses_at_the_end_of_its_turn_and_reports_that_once()
     {
-        _inbox.Begin();
+        _inbox.MarkRunning();
         Assert.False(_inbox.TryPause());
         Assert.False(_inbox.TryPause());
         Assert.Equal(0, _notices);
@@ -45,7 +45,7 @@ public sealed class InboxPauseTests
         Assert.Null(_inbox.PostRequest(Item, ShardId.First, 1, out bool helps));
         Assert.True(helps);
         Assert.False(_inbox.TryPause());
-        _inbox.EndHelp(hasMore: true);
+        _inbox.EndInline(hasMore: true);
         AssertResumes(loop, items: 1, notices: 1);
     }
 
@@ -59,7 +59,7 @@ public sealed class InboxPauseTests
     [Fact]
     public void An_abandoned_pause_is_not_reported()
     {
-        _inbox.Begin();
+        _inbox.MarkRunning();
         Assert.False(_inbox.TryPause());
         _inbox.Resume();
         Assert.Equal(0, _inbox.Take(0).Length);

@@ -103,7 +103,7 @@ public sealed class InboxTests
     public async Task A_growing_log_causes_a_look_at_the_disk()
     {
         using var watch = new SpaceMonitor(1000, static () => new(100_000, 999), new RecordingLog(), static _ => { });
-        watch.NoteWritten(1024 * 1024);
+        watch.RecordLogWrite(1024 * 1024);
         await Eventually.TrueAsync(() => watch.IsNearlyFull);
     }
 
@@ -127,14 +127,14 @@ public sealed class InboxTests
         Assert.True(helps);
         Assert.Null(inbox.PostRequest(Request, ShardId.First, 1, out bool second));
         Assert.False(second);
-        Assert.Equal(2, inbox.TakeToHelp().Length);
-        inbox.EndHelp(hasMore: false);
+        Assert.Equal(2, inbox.TakeInline().Length);
+        inbox.EndInline(hasMore: false);
         Assert.Equal(-1, taken);
 
         Assert.Null(inbox.PostRequest(Request, ShardId.First, 1, out bool third));
         Assert.True(third);
         Assert.Null(inbox.PostRequest(Request, ShardId.First, 1, out _));
-        inbox.EndHelp(hasMore: false); // Without having taken what waits: that is the loop's now.
+        inbox.EndInline(hasMore: false); // Without having taken what waits: that is the loop's now.
         Assert.True(loop.Join(TimeSpan.FromSeconds(30)));
         Assert.Equal(2, taken);
     }
@@ -151,10 +151,10 @@ public sealed class InboxTests
         Thread loop = SleepingLoop(inbox, static _ => { });
         Assert.Null(inbox.PostRequest(Request, ShardId.First, 1, out bool helps));
         Assert.True(helps);
-        inbox.TakeToHelp();
+        inbox.TakeInline();
         for (int i = 0; i < came; i++) { inbox.Post(Other); }
         Assert.Equal(expected, inbox.HasFewItems);
-        inbox.EndHelp(hasMore: true);
+        inbox.EndInline(hasMore: true);
         Assert.True(loop.Join(TimeSpan.FromSeconds(30)));
     }
 
@@ -169,7 +169,7 @@ public sealed class InboxTests
         var inbox = new Inbox(100, 100_000);
         Thread loop = SleepingLoop(inbox, static _ => { });
         Assert.Equal(expected, inbox.PostFrame(new InboxItem(InboxKind.Frame, Frame: new byte[bytes]), !hasMore));
-        if (expected) { inbox.EndHelp(hasMore: true); }
+        if (expected) { inbox.EndInline(hasMore: true); }
         Assert.True(loop.Join(TimeSpan.FromSeconds(30)));
     }
 
@@ -184,8 +184,8 @@ public sealed class InboxTests
         Thread loop = SleepingLoop(inbox, static _ => { });
         var batch = new LogBatch(null!, loop: 0, isSystem: true);
         batch.Records.AddEntry(ShardId.First, new LogEntry(new(1), new(1), EntryKind.Command, new byte[bytes]));
-        bool helps = inbox.PostPersisted([batch], loop: 0, mayHelp: true, isDeferred: false, hasTime);
-        if (helps) { inbox.EndHelp(hasMore: true); }
+        bool helps = inbox.PostPersisted([batch], loop: 0, mayInline: true, isDeferred: false, hasTime);
+        if (helps) { inbox.EndInline(hasMore: true); }
         Assert.True(loop.Join(TimeSpan.FromSeconds(30)));
         Assert.Equal(expected, helps);
     }

@@ -77,13 +77,13 @@ public sealed class JobQueueTests
 
         public Job(string name, ulong keyspace, bool isMerge = false, Action? run = null)
         {
-            (Name, IsMerge, _run) = (name, isMerge, run);
+            (Name, IsCompaction, _run) = (name, isMerge, run);
             (Keyspace, IsSystem) = (new(keyspace), keyspace == 1);
         }
 
         public override string Name { get; }
 
-        public override bool IsMerge { get; }
+        public override bool IsCompaction { get; }
 
         public override void Run() => _run?.Invoke();
     }

@@ -89,7 +89,7 @@ public sealed class JobRateLimiterTests
             2,
             (job, failure) =>
             {
-                if (failure is null && job.IsMerge) { merged.Signal(); }
+                if (failure is null && job.IsCompaction) { merged.Signal(); }
             },
             pace);
         jobs.Start();
@@ -112,7 +112,7 @@ public sealed class JobRateLimiterTests
         FakeTime time = RunningClock();
         using var pace = new JobRateLimiter(Target, syncs, Pressure) { Clock = time, Wait = Wait };
         TimeSpan begun = time.Now;
-        Thread[] merges = [.. Enumerable.Range(0, 7).Select(_ => new Thread(() => pace.Take(1024 * 1024)))];
+        Thread[] merges = [.. Enumerable.Range(0, 7).Select(_ => new Thread(() => pace.Acquire(1024 * 1024)))];
         Array.ForEach(merges, static merge => merge.Start());
         Assert.All(merges, static merge => Assert.True(merge.Join(Eventually.Deadline)));
         Assert.True(time.Now - begun >= TimeSpan.FromSeconds(6.0 / 49));
@@ -140,10 +140,10 @@ public sealed class JobRateLimiterTests
         var syncs = new LatencyCounter();
         FakeTime time = RunningClock();
         using var pace = new JobRateLimiter(Target, syncs, static () => 0) { Clock = time };
-        for (int i = 0; i < 1000; i++) { pace.Take(int.MaxValue); }
+        for (int i = 0; i < 1000; i++) { pace.Acquire(int.MaxValue); }
         time.Advance(Period);
         syncs.Add(Target / 10, 4096);
-        pace.Take(1);
+        pace.Acquire(1);
         Assert.InRange(pace.Rate, (64L << 20) + 1, RateTuner.Unlimited - 1);
     }
 
@@ -156,7 +156,7 @@ public sealed class JobRateLimiterTests
         pace.Run(() =>
         {
             Assert.Same(pace, JobRateLimiter.Current);
-            for (int i = 0; i < 1000; i++) { JobRateLimiter.Current!.Take(int.MaxValue); }
+            for (int i = 0; i < 1000; i++) { JobRateLimiter.Current!.Acquire(int.MaxValue); }
         });
         Assert.Null(JobRateLimiter.Current);
     }
@@ -181,7 +181,7 @@ public sealed class JobRateLimiterTests
     {
         public override string Name => "test";
 
-        public override bool IsMerge => isMerge;
+        public override bool IsCompaction => isMerge;
 
         public override void Run() => run();
     }

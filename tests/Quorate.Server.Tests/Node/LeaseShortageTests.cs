@@ -63,7 +63,7 @@ public sealed class LeaseShortageTests
                     ReserveBytes = 10_000,
                     Node = o.Node with { Machines = static (_, id) => id == 1 ? Catalog.KeyValue.Create() : null },
                 },
-                new NodeSurroundings { Space = () => new DiskSpace(1_000_000, Volatile.Read(ref _free[disk])) });
+                new NodeEnvironment { Space = () => new DiskSpace(1_000_000, Volatile.Read(ref _free[disk])) });
         }
 
         if (count > 1) { nodes.Lead(1); }

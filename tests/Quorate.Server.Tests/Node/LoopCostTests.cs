@@ -26,7 +26,8 @@ public sealed class LoopCostTests
         InlineReplies.BeginTurn();
         bool[] grouped =
         [
-            InlineReplies.TryGroup(new Work(() => Note(InlineReplies.TryFollow(send) ? "first" : "sent alone"))),
+            InlineReplies.TryGroup(
+                new Work(() => Note(InlineReplies.TryRunAfterReplies(send) ? "first" : "sent alone"))),
             InlineReplies.TryGroup(new Work(() => Note("second"))),
         ];
         InlineReplies.EndTurn();
@@ -48,7 +49,7 @@ public sealed class LoopCostTests
         using var done = new CountdownEvent(writes);
         var helper = new Thread(() =>
         {
-            InlineReplies.BeginHelp();
+            InlineReplies.BeginInline();
             InlineReplies.BeginTurn();
             foreach (int number in Enumerable.Range(0, writes))
             {
@@ -61,7 +62,7 @@ public sealed class LoopCostTests
             }
 
             InlineReplies.EndTurn();
-            InlineReplies.EndHelp();
+            InlineReplies.EndInline();
             done.Wait(Eventually.Deadline); // No other thread can reuse its id meanwhile.
         });
         helper.Start();

@@ -12,8 +12,8 @@ public sealed class LoopInvariantTests
     {
         var inbox = new Inbox(maxRequests: 10, maxRequestBytes: 1 << 20);
 
-        Assert.Throws<InvariantException>(() => inbox.TakeToHelp());
-        Assert.Throws<InvariantException>(() => inbox.EndHelp(hasMore: false));
+        Assert.Throws<InvariantException>(() => inbox.TakeInline());
+        Assert.Throws<InvariantException>(() => inbox.EndInline(hasMore: false));
     }
 
     [Fact]
@@ -33,6 +33,6 @@ public sealed class LoopInvariantTests
         queue.TryAdd(LinkFrameKind.Node, [1], isSystem: false);
         queue.TryAdd(LinkFrameKind.Node, [2], isSystem: true);
 
-        Assert.Throws<InvariantException>(() => queue.SealOnlyFrame());
+        Assert.Throws<InvariantException>(() => queue.ChecksumOnlyFrame());
     }
 }

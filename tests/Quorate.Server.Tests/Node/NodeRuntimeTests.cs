@@ -188,7 +188,7 @@ public sealed class NodeRuntimeTests
     {
         using var nodes = new Nodes(1);
         FailingFiles? files = null;
-        var surroundings = new NodeSurroundings { Files = root => files = new FailingFiles(new RealFileSystem(root)) };
+        var surroundings = new NodeEnvironment { Files = root => files = new FailingFiles(new RealFileSystem(root)) };
         NodeRuntime node = nodes.Start(1, surroundings: surroundings);
         nodes.Set(1, "a", "1");
 
@@ -216,7 +216,7 @@ public sealed class NodeRuntimeTests
     {
         using var nodes = new Nodes(1);
         FailingFiles? files = null;
-        var surroundings = new NodeSurroundings { Files = root => files = new FailingFiles(new RealFileSystem(root)) };
+        var surroundings = new NodeEnvironment { Files = root => files = new FailingFiles(new RealFileSystem(root)) };
         NodeRuntime node = nodes.Start(1, surroundings: surroundings);
         nodes.Set(1, "a", "1");
         files!.FailSyncsWith = new CorruptFileException("wal/1", 4096, "planted");
@@ -234,7 +234,7 @@ public sealed class NodeRuntimeTests
         for (int i = 1; i <= 3; i++)
         {
             int node = i;
-            nodes.Start(node, surroundings: new NodeSurroundings { Files = root => files[node] = new FailingFiles(new RealFileSystem(root)) });
+            nodes.Start(node, surroundings: new NodeEnvironment { Files = root => files[node] = new FailingFiles(new RealFileSystem(root)) });
         }
 
         nodes.Set(1, "a", "1");
@@ -252,7 +252,7 @@ public sealed class NodeRuntimeTests
     {
         using var nodes = new Nodes(1);
         long free = 1000;
-        var surroundings = new NodeSurroundings { Space = () => new DiskSpace(1_000_000, Volatile.Read(ref free)) };
+        var surroundings = new NodeEnvironment { Space = () => new DiskSpace(1_000_000, Volatile.Read(ref free)) };
         NodeRuntime node = nodes.Start(1, static o => o with { ReserveBytes = 10_000 }, surroundings);
         Eventually.True(() => Nodes.Read(node, ReadLevel.Linearizable).Outcome == RequestOutcome.Done, "a read");
         Assert.Equal(RequestOutcome.NoSpace, Nodes.Propose(node, "a 1").Outcome);
@@ -277,7 +277,7 @@ public sealed class NodeRuntimeTests
                 ReserveBytes = 10_000,
                 Node = o.Node with { Bootstrap = [o.Node.Bootstrap[0], o.Node.Bootstrap[0] with { Shard = other }] },
             },
-            new NodeSurroundings { Space = () => new DiskSpace(1_000_000, Volatile.Read(ref free)) });
+            new NodeEnvironment { Space = () => new DiskSpace(1_000_000, Volatile.Read(ref free)) });
         nodes.Set(1, "a", "1");
         CancellationToken stop = TestContext.Current.CancellationToken;
         Task<ProposeResult> refused = node.ProposeAsync(other, "a 1"u8.ToArray(), stop).AsTask();
@@ -298,7 +298,7 @@ public sealed class NodeRuntimeTests
             int disk = i;
             nodes.Start(
                 i + 1, static o => o with { ReserveBytes = 10_000 },
-                new NodeSurroundings { Space = () => new DiskSpace(1_000_000, Volatile.Read(ref free[disk])) });
+                new NodeEnvironment { Space = () => new DiskSpace(1_000_000, Volatile.Read(ref free[disk])) });
         }
 
         nodes.Set(1, "a", "1");

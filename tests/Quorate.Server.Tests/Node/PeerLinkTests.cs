@@ -15,14 +15,15 @@ public sealed class PeerLinkTests
     [Fact]
     public void A_stranger_is_answered()
     {
-        using var one = new PeerEnd(1, static o => o with { Answer = static question => [.. question.Span, .. " answered"u8] });
+        using var one = new PeerEnd(1, static o => o with { QuestionHandler = static question => [.. question.Span, .. " answered"u8] });
         using var two = new PeerEnd(2);
         PeerOptions plain = new() { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
-        byte[] answer = PeerInquiry.Ask(plain.Streams, Address(one), "who"u8.ToArray(), Eventually.Deadline).ToArray();
+        byte[] answer =
+            PeerInquiry.Query(plain.Streams, Address(one), "who"u8.ToArray(), Eventually.Deadline).ToArray();
         Assert.Equal("who answered"u8.ToArray(), answer);
-        Assert.Throws<PeerProtocolException>(() => PeerInquiry.Ask(plain.Streams, Address(two), "who"u8.ToArray(), Eventually.Deadline));
+        Assert.Throws<PeerProtocolException>(() => PeerInquiry.Query(plain.Streams, Address(two), "who"u8.ToArray(), Eventually.Deadline));
 
-        static PeerAddress Address(PeerEnd end) => new(NodeId.None, "127.0.0.1", end.Network.Local.Port);
+        static PeerAddress Address(PeerEnd end) => new(NodeId.None, "127.0.0.1", end.Network.LocalEndPoint.Port);
     }
 
     // Goal: a node is reached on each of its addresses, the second one named twice; if one is taken, the others are free again.
@@ -31,18 +32,19 @@ public sealed class PeerLinkTests
     {
         Assert.SkipUnless(Platform.HasLoopbackRange, "this system has only 127.0.0.1");
         var second = new IPEndPoint(IPAddress.Parse("127.0.0.2"), 0);
-        using var one = new PeerEnd(1, o => o with { Answer = static question => question.ToArray(), ListenToo = [second, o.Listen, second] });
-        Assert.Equal(["127.0.0.1", "127.0.0.2"], one.Network.Locals.Select(static local => local.Address.ToString()));
+        using var one = new PeerEnd(1, o => o with { QuestionHandler = static question => question.ToArray(), AdditionalListen = [second, o.Listen, second] });
+        Assert.Equal(
+            ["127.0.0.1", "127.0.0.2"], one.Network.LocalEndPoints.Select(static local => local.Address.ToString()));
         PeerOptions plain = new() { Listen = new IPEndPoint(IPAddress.Loopback, 0) };
-        foreach (IPEndPoint local in one.Network.Locals)
+        foreach (IPEndPoint local in one.Network.LocalEndPoints)
         {
             var address = new PeerAddress(NodeId.None, local.Address.ToString(), local.Port);
-            Assert.Equal("who"u8.ToArray(), PeerInquiry.Ask(plain.Streams, address, "who"u8.ToArray(), Eventually.Deadline).ToArray());
+            Assert.Equal("who"u8.ToArray(), PeerInquiry.Query(plain.Streams, address, "who"u8.ToArray(), Eventually.Deadline).ToArray());
         }
 
         IPEndPoint free;
-        using (var gone = new PeerEnd(2, address: "127.0.0.3")) { free = gone.Network.Local; }
-        Assert.Throws<IOException>(() => new PeerEnd(3, o => o with { Listen = free, ListenToo = [one.Network.Local] }));
+        using (var gone = new PeerEnd(2, address: "127.0.0.3")) { free = gone.Network.LocalEndPoint; }
+        Assert.Throws<IOException>(() => new PeerEnd(3, o => o with { Listen = free, AdditionalListen = [one.Network.LocalEndPoint] }));
         using var next = new PeerEnd(4, port: free.Port, address: "127.0.0.3");
     }
 
@@ -50,8 +52,8 @@ public sealed class PeerLinkTests
     [Fact]
     public void Members_connect_for_calls_in_both_directions()
     {
-        using var one = new PeerEnd(1, static o => o with { Answer = static _ => [] });
-        using var two = new PeerEnd(2, static o => o with { Answer = static _ => [] });
+        using var one = new PeerEnd(1, static o => o with { QuestionHandler = static _ => [] });
+        using var two = new PeerEnd(2, static o => o with { QuestionHandler = static _ => [] });
         using var stranger = new PeerEnd(3);
         Connect(one, two);
         stranger.Knows(one);
@@ -59,10 +61,10 @@ public sealed class PeerLinkTests
         foreach ((PeerEnd from, PeerEnd to) in new[] { (one, two), (two, one) })
         {
             CallConnection? taken = null;
-            to.Network.Taker = connection => Volatile.Write(ref taken, connection);
+            to.Network.AcceptHandler = connection => Volatile.Write(ref taken, connection);
             CallConnection made = Assert.IsType<CallConnection>(from.Network.Connect(to.Node));
             Eventually.True(() => Volatile.Read(ref taken) is not null, "the connection at the other end");
-            Assert.Equal((to.Node, from.Node, true), (made.Peer, taken!.Peer, made.IsPlain));
+            Assert.Equal((to.Node, from.Node, true), (made.Peer, taken!.Peer, made.IsPlaintext));
             taken.Stream.Write("first"u8);
             byte[] read = new byte[5];
             made.Stream.ReadExactly(read);
@@ -80,11 +82,11 @@ public sealed class PeerLinkTests
     public void Bulk_connections_reach_only_their_own_taker()
     {
         using var one = new PeerEnd(1);
-        using var two = new PeerEnd(2, static o => o with { Answer = static _ => [] });
+        using var two = new PeerEnd(2, static o => o with { QuestionHandler = static _ => [] });
         Connect(one, two);
-        two.Network.Taker = static connection => Greet(connection, 1);
+        two.Network.AcceptHandler = static connection => Greet(connection, 1);
         Assert.Null(one.Network.Bulk.Connect(two.Node)); // An older release answers in the same way.
-        two.Network.Bulk.Taker = static connection => Greet(connection, 2);
+        two.Network.Bulk.AcceptHandler = static connection => Greet(connection, 2);
         using Stream calls = one.Network.Connect(two.Node)!.Stream;
         using Stream bulk = one.Network.Bulk.Connect(two.Node)!.Stream;
         Assert.Equal((1, 2), (calls.ReadByte(), bulk.ReadByte()));
@@ -104,7 +106,7 @@ public sealed class PeerLinkTests
         using var two = new PeerEnd(2);
         Connect(one, two);
         CallConnection? taken = null;
-        two.Network.Taker = connection => Volatile.Write(ref taken, connection);
+        two.Network.AcceptHandler = connection => Volatile.Write(ref taken, connection);
         CallConnection made = Assert.IsType<CallConnection>(one.Network.Connect(two.Node));
         Eventually.True(() => Volatile.Read(ref taken) is not null, "the connection at the other end");
         two.Network.RemovePeer(one.Node);
@@ -124,8 +126,8 @@ public sealed class PeerLinkTests
         using (var earlier = new PeerEnd(2))
         {
             Connect(one, earlier);
-            earlier.Network.Taker = taken.Add;
-            earlier.Network.Bulk.Taker = taken.Add;
+            earlier.Network.AcceptHandler = taken.Add;
+            earlier.Network.Bulk.AcceptHandler = taken.Add;
             made = [one.Network.Connect(earlier.Node)!, one.Network.Bulk.Connect(earlier.Node)!];
             Eventually.True(() => taken.Count == 2, "the connections at the other end");
         }
@@ -475,7 +477,7 @@ public sealed class PeerLinkTests
         for (int attempt = 0; attempt < 3; attempt++)
         {
             IOException failure = Assert.Throws<IOException>(
-                () => PeerInquiry.Ask(plain.Streams, address, "who"u8.ToArray(), TimeSpan.FromMilliseconds(100)));
+                () => PeerInquiry.Query(plain.Streams, address, "who"u8.ToArray(), TimeSpan.FromMilliseconds(100)));
             Assert.Equal($"no answer from {address.HostAndPort} in time", failure.Message);
         }
     }

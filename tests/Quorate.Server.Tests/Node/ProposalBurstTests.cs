@@ -40,7 +40,7 @@ public sealed class ProposalBurstTests
         {
             Assert.Equal(RequestOutcome.Done, Nodes.Result(Begin(node, "a 2", hasMore: false)).Outcome);
             Task<ProposeResult> held = Begin(node, "a 3", hasMore: true);
-            DoorThread.WillWait();
+            DoorThread.BeforeBlocking();
             Assert.Equal(RequestOutcome.Done, Nodes.Result(held).Outcome);
         });
     }
@@ -76,15 +76,15 @@ public sealed class ProposalBurstTests
 
     private static void InBurst(Action propose)
     {
-        ProposalBurst.Begin();
+        ProposalBatcher.Begin();
         try { propose(); }
-        finally { ProposalBurst.End(); }
+        finally { ProposalBatcher.End(); }
     }
 
     private static Task<ProposeResult> Begin(NodeRuntime node, string command, bool hasMore)
     {
-        DoorThread.HasMore = hasMore;
+        DoorThread.HasMoreRequests = hasMore;
         try { return node.ProposeAsync(Nodes.Shard, Encoding.UTF8.GetBytes(command)).AsTask(); }
-        finally { DoorThread.HasMore = false; }
+        finally { DoorThread.HasMoreRequests = false; }
     }
 }

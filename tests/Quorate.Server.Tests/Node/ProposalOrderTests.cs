@@ -20,7 +20,7 @@ public sealed class ProposalOrderTests
         var routed = new System.Collections.Concurrent.ConcurrentQueue<ulong>();
         var guard = new LoopContext
         {
-            Elsewhere = (command, _) =>
+            ProposalForwarder = (command, _) =>
             {
                 routed.Enqueue(command.Identity.Sequence);
                 return new(answer.Task);

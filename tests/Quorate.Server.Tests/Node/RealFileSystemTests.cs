@@ -160,7 +160,7 @@ public sealed class RealFileSystemTests : IDisposable
     [Fact]
     public void The_room_on_the_disk_is_told()
     {
-        DiskSpace space = _files.Space();
+        DiskSpace space = _files.GetDiskSpace();
         Assert.InRange(space.FreeBytes, 1, space.TotalBytes);
     }
 
@@ -173,9 +173,9 @@ public sealed class RealFileSystemTests : IDisposable
         Assert.Equal(DiskFault.Denied, DiskExceptions.FaultOf(30)); // EROFS
         Assert.Equal(DiskFault.TooManyFiles, DiskExceptions.FaultOf(24)); // EMFILE
         Assert.Equal(DiskFault.TooManyFiles, DiskExceptions.FaultOf(23)); // ENFILE
-        Assert.Equal(DiskFault.CannotLink, DiskExceptions.FromLink(18, "a").Fault); // EXDEV
-        Assert.Equal(DiskFault.CannotLink, DiskExceptions.FromLink(1, "a").Fault); // EPERM
-        Assert.Equal(DiskFault.Full, DiskExceptions.FromLink(28, "a").Fault); // ENOSPC
+        Assert.Equal(DiskFault.CannotLink, DiskExceptions.FromLinkError(18, "a").Fault); // EXDEV
+        Assert.Equal(DiskFault.CannotLink, DiskExceptions.FromLinkError(1, "a").Fault); // EPERM
+        Assert.Equal(DiskFault.Full, DiskExceptions.FromLinkError(28, "a").Fault); // ENOSPC
         Assert.Equal(DiskFault.Full, DiskExceptions.FromException(new IOException("full", 28), "write", "a").Fault);
     }
 
@@ -187,7 +187,7 @@ public sealed class RealFileSystemTests : IDisposable
         Assert.Equal(DiskFault.NotFound, DiskExceptions.FaultOf(Win32(3))); // ERROR_PATH_NOT_FOUND
         Assert.Equal(DiskFault.Exists, DiskExceptions.FaultOf(Win32(183))); // ERROR_ALREADY_EXISTS
         Assert.Equal(DiskFault.Failed, DiskExceptions.FaultOf(Win32(1117))); // ERROR_IO_DEVICE
-        Assert.Equal(DiskFault.CannotLink, DiskExceptions.FromLink(Win32(17), "a").Fault); // ERROR_NOT_SAME_DEVICE
+        Assert.Equal(DiskFault.CannotLink, DiskExceptions.FromLinkError(Win32(17), "a").Fault); // ERROR_NOT_SAME_DEVICE
         DiskException inUse = DiskExceptions.FromException(new IOException("in use", Win32(32)), "open", "a"); // ERROR_SHARING_VIOLATION
         Assert.Equal(DiskFault.InUse, inUse.Fault);
         Assert.Contains("(error 32)", DiskExceptions.FromErrno(Win32(32), "delete", "a").Message, StringComparison.Ordinal);

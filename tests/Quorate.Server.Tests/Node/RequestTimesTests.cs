@@ -17,7 +17,7 @@ public sealed class RequestTimesTests
     {
         using var nodes = new Nodes(1);
         FailingFiles? files = null;
-        NodeRuntime node = nodes.Start(1, surroundings: new NodeSurroundings { Files = path => files = new FailingFiles(new global::Quorate.Node.Files.RealFileSystem(path)) });
+        NodeRuntime node = nodes.Start(1, surroundings: new NodeEnvironment { Files = path => files = new FailingFiles(new global::Quorate.Node.Files.RealFileSystem(path)) });
         nodes.Set(1, "a", "1");
         files!.SyncsTakeAtLeast = SlowSync;
         RequestTimes? times = null;
@@ -53,16 +53,16 @@ public sealed class RequestTimesTests
     public void Entries_have_the_stamps_of_the_turns_in_which_they_got_on()
     {
         var times = new EntryTimes();
-        times.Note(10, new(3), new(1), new(1));
-        times.Note(20, new(4), new(3), new(2));
-        times.Note(30, new(4), new(4), new(4));
+        times.RecordProgress(10, new(3), new(1), new(1));
+        times.RecordProgress(20, new(4), new(3), new(2));
+        times.RecordProgress(30, new(4), new(4), new(4));
         Assert.Equal((10, 20, 30), Of(times, 3));
         Assert.Equal((20, 30, 30), Of(times, 4));
         Assert.Equal((0, 0, 0), Of(times, 5));
         Assert.Equal((0, 0, 0), Of(times, 0));
 
-        times.Note(40, new(2), new(2), new(4)); // Two entries were cut off,
-        times.Note(50, new(4), new(4), new(4)); // and others came in their place.
+        times.RecordProgress(40, new(2), new(2), new(4)); // Two entries were cut off,
+        times.RecordProgress(50, new(4), new(4), new(4)); // and others came in their place.
         Assert.Equal((50, 50), (Of(times, 4).Logged, Of(times, 4).Synced));
     }
 
@@ -70,11 +70,11 @@ public sealed class RequestTimesTests
     public void What_waits_is_remembered_up_to_a_bound_and_a_snapshot_costs_nothing()
     {
         var times = new EntryTimes();
-        for (int i = 1; i <= EntryTimes.MaxInFlight; i++) { times.Note(i, new((ulong)i), new(0), new(0)); }
+        for (int i = 1; i <= EntryTimes.MaxInFlight; i++) { times.RecordProgress(i, new((ulong)i), new(0), new(0)); }
         Assert.Equal((1, 0, 0), Of(times, 1));
-        times.Note(5000, new(EntryTimes.MaxInFlight + 1), new(0), new(0));
+        times.RecordProgress(5000, new(EntryTimes.MaxInFlight + 1), new(0), new(0));
         Assert.Equal((0, 0, 0), Of(times, 1));
-        times.Note(6000, new(ulong.MaxValue / 2), new(ulong.MaxValue / 2), new(ulong.MaxValue / 2));
+        times.RecordProgress(6000, new(ulong.MaxValue / 2), new(ulong.MaxValue / 2), new(ulong.MaxValue / 2));
         Assert.Equal((6000, 6000, 6000), Of(times, ulong.MaxValue / 2));
     }
 
@@ -83,16 +83,16 @@ public sealed class RequestTimesTests
     public void Once_it_is_asked_a_group_remembers_what_is_done()
     {
         var times = new EntryTimes();
-        times.Remember();
-        for (int i = 1; i <= EntryTimes.Remembered; i++)
+        times.GrowForQueries();
+        for (int i = 1; i <= EntryTimes.QueriedCapacity; i++)
         {
-            times.Note(i, new((ulong)i), new((ulong)i), new((ulong)i));
+            times.RecordProgress(i, new((ulong)i), new((ulong)i), new((ulong)i));
             times.Applied(i + 5, new((ulong)i));
         }
 
-        Assert.Equal((1, 1, 1, 6), (times.Of(new(1)).Logged, times.Of(new(1)).Synced, times.Of(new(1)).Agreed, times.Of(new(1)).Applied));
+        Assert.Equal((1, 1, 1, 6), (times.StampsOf(new(1)).Appended, times.StampsOf(new(1)).Synced, times.StampsOf(new(1)).Committed, times.StampsOf(new(1)).Applied));
         times.Applied(9000, new(ulong.MaxValue)); // A snapshot: nothing of it was ever logged here.
-        Assert.Equal(EntryTimes.Remembered + 5, times.Of(new(EntryTimes.Remembered)).Applied);
+        Assert.Equal(EntryTimes.QueriedCapacity + 5, times.StampsOf(new(EntryTimes.QueriedCapacity)).Applied);
     }
 
     [Fact]
@@ -101,16 +101,16 @@ public sealed class RequestTimesTests
         using var nodes = new Nodes(1);
         NodeRuntime node = nodes.Start(1);
         nodes.Set(1, "a", "1");
-        node.TimesAll = true;
+        node.TimesAllRequests = true;
         RequestTimes times = Nodes.Propose(node, "a 2").Times!;
         Assert.True(times.Entry > LogIndex.Zero && times.Sync > TimeSpan.Zero, times.ToString());
-        EntryMoments moments = (await node.MomentsAsync([(Nodes.Shard, times.Entry)]))[0];
-        Assert.Equal((times.Logged, times.Synced, times.Agreed, times.Done), (moments.Logged, moments.Synced, moments.Agreed, moments.Applied));
+        EntryTimestamps moments = (await node.EntryTimestampsAsync([(Nodes.Shard, times.Entry)]))[0];
+        Assert.Equal((times.Appended, times.Synced, times.Committed, times.Done), (moments.Appended, moments.Synced, moments.Committed, moments.Applied));
     }
 
     private static (long Logged, long Synced, long Agreed) Of(EntryTimes times, ulong entry)
     {
-        EntryTimes.Stamps stamps = times.Of(new(entry));
-        return (stamps.Logged, stamps.Synced, stamps.Agreed);
+        EntryTimes.Stamps stamps = times.StampsOf(new(entry));
+        return (stamps.Appended, stamps.Synced, stamps.Committed);
     }
 }

@@ -54,14 +54,14 @@ public sealed class ReserveFileTests
     {
         using var directory = new TempDirectory();
         (long quotaLeft, int looks) = (1000 * MiB, 0);
-        var reserve = new ReserveFile(directory.Path, (_, bytes) => bytes <= quotaLeft) { Refused = () => looks++ };
+        var reserve = new ReserveFile(directory.Path, (_, bytes) => bytes <= quotaLeft) { OnDiskFull = () => looks++ };
         Assert.NotEqual(0, FreeAfterRefill());
         quotaLeft = 63 * MiB;
         reserve.TryRelease(new DiskException(DiskFault.Full, "write", "file", "quota exceeded"));
         Assert.Equal(1, looks);
 
         // The trial may have taken the room of a write, which must then be repeated.
-        int before = reserve.Releases;
+        int before = reserve.ReleaseCount;
         Assert.Equal(0, FreeAfterRefill());
         Assert.True(reserve.TryRelease(new DiskException(DiskFault.Full, "write", "file", "quota exceeded"), before));
         quotaLeft = 64 * MiB;

@@ -27,15 +27,15 @@ public sealed class SendQueueTests : IDisposable
     {
         Assert.Equal(40, Add('s', 100));
         Assert.Equal(1, Add('b', 1));
-        Assert.Equal(SendQueue.SystemRunBytes / FrameBytes, Drain().IndexOf('b', StringComparison.Ordinal));
+        Assert.Equal(SendQueue.MaxSystemStreakBytes / FrameBytes, Drain().IndexOf('b', StringComparison.Ordinal));
     }
 
     [Fact]
     public void A_system_frame_does_not_enter_a_frame_that_is_partly_sent()
     {
         Add('b', 1);
-        _wire.Write(_queue.SealOnlyFrame()[..100]);
-        Assert.False(_queue.NoteSent(100));
+        _wire.Write(_queue.ChecksumOnlyFrame()[..100]);
+        Assert.False(_queue.MarkSent(100));
         Add('s', 1);
         Assert.Equal("bs", Drain());
     }
@@ -62,7 +62,7 @@ public sealed class SendQueueTests : IDisposable
     private void WriteSlice()
     {
         FrameSlice slice = _queue.Take();
-        slice.Seal();
+        slice.WriteChecksums();
         _wire.Write(slice.Unsent);
         _queue.EndWrite();
     }

@@ -9,7 +9,7 @@ public sealed class ServerThreadsTests
     public void Threads_are_counted_as_the_system_allows_them_and_none_is_left()
     {
         var started = new List<Thread>();
-        int allowed = ServerThreads.CountAllowed(5, thread =>
+        int allowed = ServerThreads.ProbeThreadLimit(5, thread =>
         {
             if (started.Count == 3) { throw new InsufficientMemoryException(); } // Thread.Start throws its base class.
             thread.Start();
@@ -35,14 +35,14 @@ public sealed class ServerThreadsTests
         int others = 22 + ServerThreads.Cores + ServerThreads.Jobs;
         for (int allowed = others + 8; allowed < 1000; allowed++)
         {
-            (int atSockets, int inPool) = ServerThreads.Share(allowed);
+            (int atSockets, int inPool) = ServerThreads.DivideThreads(allowed);
             Assert.InRange(atSockets, 2, 128);
             Assert.InRange(inPool, 4, 256);
             Assert.InRange(atSockets + inPool, 8, allowed - others);
         }
 
-        Assert.Equal(ServerThreads.PerCore * ServerThreads.Cores, ServerThreads.Share(1000).AtSockets);
-        IOException refusal = Assert.Throws<IOException>(() => ServerThreads.Share(others + 7));
+        Assert.Equal(ServerThreads.PerCore * ServerThreads.Cores, ServerThreads.DivideThreads(1000).AtSockets);
+        IOException refusal = Assert.Throws<IOException>(() => ServerThreads.DivideThreads(others + 7));
         Assert.StartsWith($"the system allows only {others + 7} more threads, and a server needs {others + 8}; raise pids.max", refusal.Message, StringComparison.Ordinal);
     }
 }

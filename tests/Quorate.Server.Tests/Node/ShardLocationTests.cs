@@ -21,7 +21,7 @@ public class ShardLocationTests
     {
         var node = new FakeNode { Map = MapOf(isWanted: false, isTold: false) };
         node.BeforeRead = () => node.Map = MapOf(isWanted, isTold);
-        Assert.Equal(isElsewhere, await node.IsElsewhereAsync(ShardId.First, ReadLevel.Linearizable, default));
+        Assert.Equal(isElsewhere, await node.ConfirmRemoteAsync(ShardId.First, ReadLevel.Linearizable, default));
         Assert.Equal(ReadLevel.Linearizable, node.LastLevel);
         Assert.Equal(0, node.OpenViews);
     }
@@ -31,17 +31,17 @@ public class ShardLocationTests
     public async Task Without_a_fresh_map_nothing_is_elsewhere()
     {
         var node = new FakeNode { Map = MapOf(isWanted: false, isTold: false), LinearizableOutcome = RequestOutcome.NoLeader };
-        Assert.Null(await node.IsElsewhereAsync(ShardId.First, ReadLevel.Linearizable, default));
+        Assert.Null(await node.ConfirmRemoteAsync(ShardId.First, ReadLevel.Linearizable, default));
         foreach (ShardMap map in (ShardMap[])[ShardMap.Empty, MapOf(isWanted: true, isTold: false)])
         {
             node.Map = map;
-            Assert.False(await node.IsElsewhereAsync(ShardId.First, ReadLevel.Linearizable, default));
+            Assert.False(await node.ConfirmRemoteAsync(ShardId.First, ReadLevel.Linearizable, default));
         }
     }
 
     private static ShardMap MapOf(bool isWanted, bool isTold)
     {
-        ImmutableArray<Placement> all = [.. ((ulong[])[1, 2, 3, Self]).Select(static id => new Placement(new(id), new(id), ReplicaPart.Voter))];
+        ImmutableArray<Placement> all = [.. ((ulong[])[1, 2, 3, Self]).Select(static id => new Placement(new(id), new(id), ReplicaRole.Voter))];
         var placed = new ShardPlacements(ShardId.First, isWanted ? all : all[..3], new(1), isTold ? all : all[..3], new(1));
         return new(ShardId.Cluster, KeyspaceList.Empty, PlacementTable.Empty.With(placed), all, new(1));
     }

@@ -28,8 +28,8 @@ public sealed class SupervisorTests
             TestContext.Current.CancellationToken);
         TimeSpan[] pauses =
         [
-            .. Enumerable.Range(0, Failures).Select(static i => Supervisor.MinPause * (1 << i))
-                .Select(static pause => pause < Supervisor.MaxPause ? pause : Supervisor.MaxPause),
+            .. Enumerable.Range(0, Failures).Select(static i => Supervisor.MinBackoff * (1 << i))
+                .Select(static pause => pause < Supervisor.MaxBackoff ? pause : Supervisor.MaxBackoff),
         ];
         foreach (TimeSpan pause in pauses)
         {
@@ -44,9 +44,9 @@ public sealed class SupervisorTests
         Assert.Equal(
             [new("task", Failures, nameof(InsufficientMemoryException), IsFailing: true)], supervisor.Failures);
         Assert.Contains(nameof(InsufficientMemoryException), _log.Lines.First(), StringComparison.Ordinal);
-        _time.Advance(Supervisor.Probation);
+        _time.Advance(Supervisor.RecoveryPeriod);
         Assert.False(supervisor.Failures[0].IsFailing);
-        Assert.Equal(Supervisor.MinPause, supervisor.Report("task", new IOException()));
+        Assert.Equal(Supervisor.MinBackoff, supervisor.Report("task", new IOException()));
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class SupervisorTests
         if (isFatal) { _ = node.CallAsync<bool>(static _ => throw new InvalidOperationException("planted")); }
         await (isFatal ? node.Fatal : node.StopAsync()).WaitAsync(Eventually.Deadline);
 
-        Task watch = node.Supervisor.RunAsync("watch", () => node.LearnGivenUpAsync(node.Node, []));
+        Task watch = node.Supervisor.RunAsync("watch", () => node.LearnDeclaredLostAsync(node.Node, []));
         Assert.Empty(node.Supervisor.Failures);
         await watch.WaitAsync(Eventually.Deadline);
 

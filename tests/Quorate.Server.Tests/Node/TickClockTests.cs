@@ -29,9 +29,9 @@ public sealed class TickClockTests
     {
         var clock = new TickClock(milliseconds: 10, now: () => _now);
         Pass(60_000);
-        Assert.Equal(TickClock.MaxAtOnce, clock.TakeDue());
+        Assert.Equal(TickClock.MaxCatchUpTicks, clock.TakeDue());
         Assert.Equal(0, clock.TakeDue());
-        Assert.Equal(6000 - TickClock.MaxAtOnce, clock.Skipped);
+        Assert.Equal(6000 - TickClock.MaxCatchUpTicks, clock.Skipped);
     }
 
     [Fact]

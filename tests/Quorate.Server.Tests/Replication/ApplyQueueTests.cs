@@ -52,7 +52,7 @@ public sealed class ApplyQueueTests : IDisposable
         for (int turn = 0; turn < turns; turn++)
         {
             foreach (Replica replica in busy) { _queue.Add(replica, KeyspaceList.Empty); }
-            bool isA = _queue.Take() == A;
+            bool isA = _queue.Dequeue() == A;
             _queue.Charge(isA ? costOfA : 100);
             served[turn] = isA ? 'A' : 'B';
         }

@@ -26,7 +26,7 @@ public sealed class LabelPlanTests
         cluster.Lose(new(1));
         cluster.Settle();
         PlacedGroup group = cluster.Report().Groups().Single();
-        Assert.Equal((3, false), (group.Voters.Length, group.IsShort));
+        Assert.Equal((3, false), (group.Voters.Length, group.IsUnderReplicated));
         NodeId stray = Assert.Single(group.WithoutLabel);
         cluster.Return(new(1));
         PlacementStep step = Assert.Single(cluster.Plan().Steps);
@@ -45,7 +45,7 @@ public sealed class LabelPlanTests
             cluster.Do(plan);
         }
 
-        Assert.Equal(40, cluster.Report().CopiesOn(new(4)));
+        Assert.Equal(40, cluster.Report().ReplicaCountOn(new(4)));
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed class LabelPlanTests
         PlannedCluster cluster = Tied(members: 12, labeled: 3, shards: 40);
         cluster.Label(new(4), "fast");
         cluster.Settle();
-        Assert.InRange(cluster.Report().CopiesOn(new(4)), 27, 30);
+        Assert.InRange(cluster.Report().ReplicaCountOn(new(4)), 27, 30);
     }
 
     // By the five zones of the cluster, four replicas in zone a would be no worse than three.
@@ -108,7 +108,7 @@ public sealed class LabelPlanTests
     public void A_new_shard_begins_only_on_members_with_the_label()
     {
         PlacementReport report = Tied(members: 6, labeled: 3, shards: 5).Report();
-        Assert.Equal("123", string.Concat(report.PlacesFor(new(9), 5, "fast").Select(static node => node.Value)));
+        Assert.Equal("123", string.Concat(report.ChooseNodes(new(9), 5, "fast").Select(static node => node.Value)));
     }
 
     private static PlannedCluster Tied(int members, ulong labeled, int shards)
@@ -121,7 +121,7 @@ public sealed class LabelPlanTests
     }
 
     private static string Holders(ShardPlacements shard) =>
-        string.Concat(PlanDraft.HoldersOf(shard).Select(static node => node.Value).Order());
+        string.Concat(PlanDraft.HostsOf(shard).Select(static node => node.Value).Order());
 
     private static void CheckSeeds(ulong first, ulong last)
     {
@@ -136,7 +136,8 @@ public sealed class LabelPlanTests
                     cluster.Label(member.Node, MemberChoices[random.Below(MemberChoices.Length)]);
                 }
 
-                foreach (ShardPlacements shard in cluster.Table.All.Where(one => one.Copies > 0 && random.Chance(1, 3)))
+                foreach (ShardPlacements shard in cluster.Table.All.Where(
+                    one => one.ReplicationFactor > 0 && random.Chance(1, 3)))
                 {
                     cluster.Tie(shard.Shard, TieChoices[random.Below(TieChoices.Length)]);
                 }
@@ -161,14 +162,16 @@ public sealed class LabelPlanTests
                 ShardPlacements shard = report.Table.Find(step.Shard)!;
                 if (shard.Label.Length == 0) { continue; }
                 Assert.True(
-                    step.To != NodeId.None || shard.Wanted.Length > shard.Copies, $"{where}: {step} costs a replica");
-                NodeFacts[] labeled = [.. report.Having(shard.Label).Nodes];
+                    step.To != NodeId.None || shard.Desired.Length > shard.ReplicationFactor,
+                    $"{where}: {step} costs a replica");
+                NodeFacts[] labeled = [.. report.WithLabel(shard.Label).Nodes];
                 if (step.To == NodeId.None || labeled.Any(member => member.Node == step.To)) { continue; }
                 Assert.True(
                     step.Reason == PlacementReason.Repair || labeled.All(member => member.Node != step.From),
                     $"{where}: {step} gives up the label");
                 Assert.DoesNotContain(
-                    labeled, one => one is { IsHeard: true, Mode: MemberMode.Full } && shard.On(one.Node) is null);
+                    labeled,
+                    one => one is { IsReachable: true, Mode: MemberMode.Full } && shard.DesiredOn(one.Node) is null);
             }
 
             cluster.Do(plan);

@@ -29,7 +29,7 @@ public sealed class LongCommandTests
         using var node = new TestNode(new SimDisk());
         node.Fill();
         Request union = node.Propose("SET before 1", "ZUNIONSTORE ranked 1 users");
-        node.RunUntil(() => node.Core.IsUnfinished(Redis));
+        node.RunUntil(() => node.Core.HasPartialEntry(Redis));
 
         int steps = 0;
         for (; union.Outcome is null; steps++)
@@ -55,9 +55,9 @@ public sealed class LongCommandTests
         using var node = new TestNode(new SimDisk());
         node.Fill();
         node.Propose("ZUNIONSTORE ranked 1 users");
-        node.RunUntil(() => node.Core.IsUnfinished(Redis));
+        node.RunUntil(() => node.Core.HasPartialEntry(Redis));
         Assert.InRange(Pass(ticks: 300), 400, 600);
-        node.RunUntil(() => !node.Core.IsUnfinished(Redis));
+        node.RunUntil(() => !node.Core.HasPartialEntry(Redis));
         Assert.Equal(3000, Pass(ticks: 300));
 
         long Pass(int ticks)
@@ -73,11 +73,11 @@ public sealed class LongCommandTests
     {
         using var gate = new SemaphoreSlim(1, 1);
         using var node = new TestNode(new SimDisk()) { LargeTurn = new(gate) };
-        (LargeCommandTurn first, LargeCommandTurn second, LargeCommandTurn gone) = (new(gate), new(gate), new(gate));
+        (LargeCommandLock first, LargeCommandLock second, LargeCommandLock gone) = (new(gate), new(gate), new(gate));
         node.Fill();
-        Assert.True(first.TryTake());
-        Assert.False(gone.Claim().IsCompleted);
-        gone.Return();
+        Assert.True(first.TryAcquire());
+        Assert.False(gone.AcquireAsync().IsCompleted);
+        gone.Release();
 
         // The script holds 20 MB, and then works for many steps.
         Request large = node.Propose(
@@ -85,11 +85,11 @@ public sealed class LongCommandTests
             + "return\tredis.call('sunionstore','copy','users') 0");
         for (int i = 0; i < 1000; i++) { node.Turn(); }
         Assert.Null(large.Outcome);
-        Assert.False(second.TryTake());
-        Task queued = second.Claim();
+        Assert.False(second.TryAcquire());
+        Task queued = second.AcquireAsync();
 
-        first.Return();
-        Eventually.True(() => node.LargeTurn.Claim().IsCompleted);
+        first.Release();
+        Eventually.True(() => node.LargeTurn.AcquireAsync().IsCompleted);
         Assert.False(queued.IsCompleted);
         node.Core.SystemLoop.Tick(unixMilliseconds: 0, milliseconds: 0);
         node.RunUntil(() => large.Outcome is not null);
@@ -109,7 +109,7 @@ public sealed class LongCommandTests
             {
                 node.Fill();
                 node.Propose("INCR runs", "SUNIONSTORE copy users", "SPOP users 9000");
-                node.RunUntil(() => node.Core.IsUnfinished(Redis));
+                node.RunUntil(() => node.Core.HasPartialEntry(Redis));
                 for (int i = 0; i < turns; i++) { node.Turn(); }
             }
 
@@ -188,11 +188,11 @@ public sealed class LongCommandTests
 
         public NodeCore Core { get; }
 
-        public LargeCommandTurn LargeTurn { get; init; } = new(gate: null);
+        public LargeCommandLock LargeTurn { get; init; } = new(gate: null);
 
-        public bool ClaimLargeMemory() => LargeTurn.Claim().IsCompleted;
+        public bool ClaimLargeMemory() => LargeTurn.AcquireAsync().IsCompleted;
 
-        public void ReturnLargeMemory() => LargeTurn.Return();
+        public void ReturnLargeMemory() => LargeTurn.Release();
 
         public void Fill()
         {

@@ -52,26 +52,26 @@ public sealed class PlacementReportTests
     public void Groups_that_lack_something_are_told()
     {
         var cluster = new PlannedCluster(3, shards: 2, copies: 3);
-        Assert.All(cluster.Report().Groups(), static group => Assert.True(group is { HasMajority: true, IsShort: false, IsMoving: false }));
+        Assert.All(cluster.Report().Groups(), static group => Assert.True(group is { HasQuorum: true, IsUnderReplicated: false, IsMoving: false }));
         cluster.Silence(new(1));
-        Assert.All(cluster.Report().Groups(), static group => Assert.True(group is { HasMajority: true, IsShort: true }));
+        Assert.All(cluster.Report().Groups(), static group => Assert.True(group is { HasQuorum: true, IsUnderReplicated: true }));
         cluster.Silence(new(2));
-        Assert.All(cluster.Report().Groups(), static group => Assert.False(group.HasMajority));
+        Assert.All(cluster.Report().Groups(), static group => Assert.False(group.HasQuorum));
     }
 
     // Goal: what a node tells is read as it was written, and whatever else a peer may send is nothing.
     [Fact]
     public void Loads_are_read_as_they_were_written()
     {
-        var load = new NodeLoad(1000, 300, 7, [new(new(1), 5, true), new(new(300), 1L << 40, false) { WriteRate = 1 << 20 }]) { Sent = [new(new(300), new(9), 5, 1L << 40, 1000)] };
+        var load = new NodeLoad(1000, 300, 7, [new(new(1), 5, true), new(new(300), 1L << 40, false) { WriteRate = 1 << 20 }]) { OutgoingSnapshots = [new(new(300), new(9), 5, 1L << 40, 1000)] };
         var bytes = new ByteWriter();
         load.Write(bytes);
         NodeLoad read = NodeLoad.Read(bytes.Written)!;
-        Assert.Equal(load with { Shards = read.Shards, Sent = read.Sent }, read);
+        Assert.Equal(load with { Shards = read.Shards, OutgoingSnapshots = read.OutgoingSnapshots }, read);
         Assert.Equal(load.Shards, read.Shards);
-        Assert.Equal(load.Sent, read.Sent);
+        Assert.Equal(load.OutgoingSnapshots, read.OutgoingSnapshots);
         var old = new ByteWriter();
-        (load with { Shards = [.. load.Shards.Select(static held => held with { WriteRate = 0 })], Sent = [] }).Write(old);
+        (load with { Shards = [.. load.Shards.Select(static held => held with { WriteRate = 0 })], OutgoingSnapshots = [] }).Write(old);
         Assert.Equal(load.Shards.Select(static held => held.Bytes), NodeLoad.Read(old.Written)!.Shards.Select(static held => held.Bytes));
         for (int length = 0; length < bytes.Length; length++) { Assert.Equal(length == old.Length, NodeLoad.Read(bytes.Written[..length]) is not null); }
         Assert.Null(NodeLoad.Read([.. bytes.Written, 0]));
@@ -99,7 +99,8 @@ public sealed class PlacementReportTests
             new(new MemberTraits(new(2), "", 1)) { Load = new(0, 0, 0, [new(new(7), 4, true)]) },
             new(new MemberTraits(new(3), "", 1)),
         ];
-        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = new PlacementReport(PlacementTable.Empty, nodes).Held();
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> held =
+            new PlacementReport(PlacementTable.Empty, nodes).LeadersAndSizes();
         Assert.Equal(2, held.Count);
         Assert.Equal((new NodeId(2), 5L), held[new(7)]);
         Assert.Equal((new NodeId(1), 3L), held[new(8)]);
@@ -109,28 +110,29 @@ public sealed class PlacementReportTests
     [Fact]
     public void Who_is_silent_or_has_no_copy_any_more_leads_nothing()
     {
-        ImmutableArray<Placement> on = [.. Enumerable.Range(2, 3).Select(static node => new Placement(new((ulong)node), new((ulong)node), ReplicaPart.Voter))];
-        var load = new NodeLoad(0, 0, 0, [new(new(7), 5, true)]) { Sent = [new(new(7), new(4), 1, 5, 1000)] };
+        ImmutableArray<Placement> on = [.. Enumerable.Range(2, 3).Select(static node => new Placement(new((ulong)node), new((ulong)node), ReplicaRole.Voter))];
+        var load =
+            new NodeLoad(0, 0, 0, [new(new(7), 5, true)]) { OutgoingSnapshots = [new(new(7), new(4), 1, 5, 1000)] };
         ImmutableArray<NodeFacts> nodes =
         [
-            new(new MemberTraits(new(1), "", 1)) { Load = load with { Sent = [] } },
-            new(new MemberTraits(new(2), "", 1)) { Load = load, Silence = 2000 },
-            new(new MemberTraits(new(3), "", 1)) { Load = load with { Sent = [] } },
+            new(new MemberTraits(new(1), "", 1)) { Load = load with { OutgoingSnapshots = [] } },
+            new(new MemberTraits(new(2), "", 1)) { Load = load, UnreachableMilliseconds = 2000 },
+            new(new MemberTraits(new(3), "", 1)) { Load = load with { OutgoingSnapshots = [] } },
             new(new MemberTraits(new(4), "", 1)),
         ];
-        PlacementReport report = new PlacementReport(PlacementTable.Empty.With(new(new(7), on, new(1), on, new(1))), nodes).Current();
-        Assert.Equal((new NodeId(3), 5L), report.Held()[new(7)]);
+        PlacementReport report = new PlacementReport(PlacementTable.Empty.With(new(new(7), on, new(1), on, new(1))), nodes).WithoutStaleLoad();
+        Assert.Equal((new NodeId(3), 5L), report.LeadersAndSizes()[new(7)]);
         Assert.Equal([0, 1, 1, 0], report.Nodes.Select(static member => member.Load?.Shards.Length ?? 0));
-        Assert.Empty(report.SentOf(new(7)));
+        Assert.Empty(report.SnapshotsOf(new(7)));
     }
 
     // Goal: a new keyspace, which is empty, does not wait for large copies of others.
     [Fact]
     public void A_new_keyspace_begins_while_copies_are_on_their_way()
     {
-        ImmutableArray<Placement> on = [.. Enumerable.Range(1, 3).Select(static node => new Placement(new((ulong)node), new((ulong)node), ReplicaPart.Voter))];
-        PlacementTable table = PlacementTable.Empty.With(new(new(1), on, new(1), [.. on.Take(2)], new(1)) { Copies = 3 });
+        ImmutableArray<Placement> on = [.. Enumerable.Range(1, 3).Select(static node => new Placement(new((ulong)node), new((ulong)node), ReplicaRole.Voter))];
+        PlacementTable table = PlacementTable.Empty.With(new(new(1), on, new(1), [.. on.Take(2)], new(1)) { ReplicationFactor = 3 });
         ImmutableArray<NodeFacts> nodes = [.. on.Select(static one => new NodeFacts(new MemberTraits(one.Node, "", 1)) { IsVoter = true, Load = new(0, 0, 0, [new(new(1), 1L << 30, false)]) })];
-        Assert.Equal(3, new PlacementReport(table, nodes).PlacesFor(new(2), 3).Length);
+        Assert.Equal(3, new PlacementReport(table, nodes).ChooseNodes(new(2), 3).Length);
     }
 }

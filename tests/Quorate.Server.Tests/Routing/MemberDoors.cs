@@ -27,7 +27,7 @@ internal sealed class MemberDoors : IAsyncDisposable
         for (int i = 0; i < count; i++) { members._ways.Add(new Ways(IdOf(i), members._ways)); }
         for (int i = 0; i < count; i++)
         {
-            var node = new FakeNode(kind) { Node = IdOf(i), Calls = members._ways[i] };
+            var node = new FakeNode(kind) { Node = IdOf(i), CallConnections = members._ways[i] };
             members._doors.Add(await EtcdDoor.Open(i == 0 ? changeFirst : null, i == 0 ? firstHost : null, beside?.Invoke(node), node));
         }
 
@@ -56,7 +56,7 @@ internal sealed class MemberDoors : IAsyncDisposable
 
         public int Taken => _sockets.Count;
 
-        public Action<CallConnection>? Taker
+        public Action<CallConnection>? AcceptHandler
         {
             set => _taker = value;
         }

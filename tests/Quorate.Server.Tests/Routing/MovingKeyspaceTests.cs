@@ -52,8 +52,8 @@ public sealed class MovingKeyspaceTests : IDisposable
         for (int round = 0; round < 12 || _written.Any(static count => count <= 10); round++)
         {
             NodeRuntime node = _nodes[1 + (round % 3)];
-            Place(node, shard, ReplicaPart.None);
-            Place(node, shard, ReplicaPart.Voter);
+            Place(node, shard, ReplicaRole.None);
+            Place(node, shard, ReplicaRole.Voter);
             AssertNoFailure(working);
         }
 
@@ -102,7 +102,7 @@ public sealed class MovingKeyspaceTests : IDisposable
                     // A thread that stands still for a while costs no leader: what is on its way to one that goes is not known to have come to pass, and clients do notice that.
                     Raft = options.Node.Raft with { ElectionTicks = 1000 },
                     RequestTicks = 5000,
-                    ElectsAtOnce = true,
+                    CampaignsOnCreation = true,
                     Machines = static (shard, id) => TestKinds.Catalog.Create(id, shard),
                     ClusterMachine = Catalog.Cluster.Id,
                     Bootstrap = [.. options.Node.Bootstrap.Select(static shard => shard with { Machine = Catalog.KeyValue.Id })],
@@ -123,17 +123,17 @@ public sealed class MovingKeyspaceTests : IDisposable
             _clients.Add(new RpcClient([new Uri($"http://{_doors[^1].Addresses[1]}")], Patience, RetryRules.Never));
         }
 
-        Eventually.True(() => _nodes.Running.All(static node => node.ClusterShard == ShardId.Cluster && node.Shows(ShardId.Cluster)), "the cluster's own group");
+        Eventually.True(() => _nodes.Running.All(static node => node.ClusterShard == ShardId.Cluster && node.CanServe(ShardId.Cluster)), "the cluster's own group");
         using var manager = new RpcClient([new Uri($"http://{_doors[0].Addresses[0]}")], Patience);
         await manager.CallAsync(Rpcs.KeyspaceCreate, new KeyspaceCreateRequest { Name = Keyspace }, Patience);
-        Eventually.True(() => _nodes.Running.All(static node => node.Keyspaces.Find(Keyspace) is { } keyspace && node.Shows(keyspace.Shard)), "the keyspace");
+        Eventually.True(() => _nodes.Running.All(static node => node.Keyspaces.Find(Keyspace) is { } keyspace && node.CanServe(keyspace.Shard)), "the keyspace");
         return _nodes[1].Keyspaces.Find(Keyspace)!.Shard;
     }
 
-    private static void Place(NodeRuntime node, ShardId shard, ReplicaPart part) => Eventually.True(
+    private static void Place(NodeRuntime node, ShardId shard, ReplicaRole part) => Eventually.True(
         () =>
         {
-            bool isThere = node.Shows(shard) == (part != ReplicaPart.None);
+            bool isThere = node.CanServe(shard) == (part != ReplicaRole.None);
             if (!isThere)
             {
                 node.CallAsync(core =>

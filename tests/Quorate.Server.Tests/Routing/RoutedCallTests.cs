@@ -304,13 +304,14 @@ public sealed class RoutedCallTests
     {
         using var authority = new TestAuthority();
         authority.Issue("member", hosts: ["localhost"]);
-        PeerOptions Encrypted(PeerOptions options) => options with { Streams = PeerTls.Streams(new CertificateReloader(authority.Options("member"), "peer", new LogLines()), listens: true) };
+        PeerOptions Encrypted(PeerOptions options) => options with { Streams = PeerTls.Streams(new CertificateReloader(authority.Options("member"), "peer", new LogLines()), listensWithTls: true) };
         using var near = new PeerEnd(0xA0, Encrypted);
         using var far = new PeerEnd(0xA1, Encrypted);
         near.Network.SetPeer(new PeerAddress(far.Node, "localhost", far.Port, IsTls: true));
         far.Network.SetPeer(new PeerAddress(near.Node, "localhost", near.Port, IsTls: true));
-        await using EtcdDoor holder = await EtcdDoor.Open(node: new FakeNode { Node = far.Node, Calls = far.Network });
-        await using EtcdDoor asked = await EtcdDoor.Open(node: new FakeNode { Node = near.Node, Calls = near.Network, IsAbsent = true });
+        await using EtcdDoor holder =
+            await EtcdDoor.Open(node: new FakeNode { Node = far.Node, CallConnections = far.Network });
+        await using EtcdDoor asked = await EtcdDoor.Open(node: new FakeNode { Node = near.Node, CallConnections = near.Network, IsAbsent = true });
         CallConnection direct = near.Network.Connect(far.Node)!;
         Assert.IsType<System.Net.Security.SslStream>(direct.Stream);
         await direct.Stream.DisposeAsync();

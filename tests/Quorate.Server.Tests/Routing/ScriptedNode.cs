@@ -48,7 +48,8 @@ internal sealed class ScriptedNode : INodeClient, IShardCalls
     public void Hold(ShardId shard, Role role = Role.Follower, ulong term = 1, ulong applied = 0) => Held[shard] =
         _empty.StatusOf(FakeNode.Shard)! with { Shard = shard, Role = role, Term = new(term), Applied = new(applied) };
 
-    public ValueTask<ProposeResult?> AskAsync(ShardRequest question, CancellationToken cancellationToken = default)
+    public ValueTask<ProposeResult?> CallShardAsync(
+        ShardRequest question, CancellationToken cancellationToken = default)
     {
         Forwarded.Add(question);
         if (OutcomeElsewhere() is { } outcome) { return new(new ProposeResult(outcome, default)); }
@@ -69,11 +70,11 @@ internal sealed class ScriptedNode : INodeClient, IShardCalls
 
     public ShardStatus? StatusOf(ShardId shard) => Held.GetValueOrDefault(shard);
 
-    public void Damaged(ShardId shard, CorruptFileException damage) => Damages.Add(shard);
+    public void ReportCorruption(ShardId shard, CorruptFileException damage) => Damages.Add(shard);
 
     public IDisposable Subscribe(ShardId shard, Action published) => throw new NotSupportedException();
 
     public void Reclaim(ShardId shard) => throw new NotSupportedException();
 
-    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
+    public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
 }

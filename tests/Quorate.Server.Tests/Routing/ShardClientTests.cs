@@ -57,7 +57,7 @@ public sealed class ShardClientTests
             ],
             node.Forwarded.Select(static one => string.Join(
                 ' ', one.Door, one.Shard.Value, Convert.ToHexString([.. one.Body.ToArray().Take(4)]),
-                one.ChangesNothing ? "repeatable" : "once")));
+                one.IsRetryable ? "repeatable" : "once")));
         Assert.NotNull(node.Forwarded[1].AdmitsReply);
     }
 

@@ -108,7 +108,7 @@ public sealed class ShardQueryTests : IShardCalls, IInlineCaller
         _script.Enqueue(new ProposeResult(first, default));
         await _client.QueryHoldersAsync(Shard, new Sum(1) { HasEffect = hasEffect }, preferred: new(30), default);
         Assert.Equal(asked, _asked);
-        Assert.Equal(!hasEffect, _sent[0].ChangesNothing);
+        Assert.Equal(!hasEffect, _sent[0].IsRetryable);
     }
 
     [Fact]
@@ -167,7 +167,8 @@ public sealed class ShardQueryTests : IShardCalls, IInlineCaller
         }));
     }
 
-    async ValueTask<ProposeResult?> IShardCalls.AskAsync(ShardRequest question, CancellationToken cancellationToken)
+    async ValueTask<ProposeResult?> IShardCalls.CallShardAsync(
+        ShardRequest question, CancellationToken cancellationToken)
     {
         _sent.Add(question);
         if (!_script.TryDequeue(out ProposeResult? reply))
@@ -180,11 +181,11 @@ public sealed class ShardQueryTests : IShardCalls, IInlineCaller
         return reply;
     }
 
-    async ValueTask<ProposeResult> IShardCalls.AskMemberAsync(
+    async ValueTask<ProposeResult> IShardCalls.CallMemberAsync(
         NodeId member, ShardRequest question, CancellationToken stop)
     {
         _asked.Add(member.Value);
-        return (await ((IShardCalls)this).AskAsync(question, stop))!.Value;
+        return (await ((IShardCalls)this).CallShardAsync(question, stop))!.Value;
     }
 
     // Adds a number to the id of the member that runs the query.

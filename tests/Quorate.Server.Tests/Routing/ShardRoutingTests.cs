@@ -28,15 +28,16 @@ public sealed class ShardRoutingTests
         Assert.Equal("$1 1", await Ask(asking, "GET a", changesNothing: true));
 
         var dump = new MemoryStream();
-        var question = new ShardRequest(RpcServer.DoorName, FakeNode.Shard, GroupDump.Ask(default), ChangesNothing: true)
+        var question = new ShardRequest(RpcServer.DoorName, FakeNode.Shard, GroupDump.Ask(default), IsRetryable: true)
         {
-            Take = piece =>
+            OnReplyChunk = piece =>
             {
                 dump.Write(piece.Span);
                 return default;
             },
         };
-        ProposeResult? dumped = await asking.ShardCalls!.AskAsync(question, TestContext.Current.CancellationToken);
+        ProposeResult? dumped =
+            await asking.ShardCalls!.CallShardAsync(question, TestContext.Current.CancellationToken);
         Assert.Equal((RequestOutcome.Done, 0), (dumped!.Value.Outcome, dumped.Value.Reply.Length));
         dump.Position = 0;
         var reader = new DumpReader(dump, "dump");
@@ -79,7 +80,7 @@ public sealed class ShardRoutingTests
         var question = new ByteWriter();
         question.U8((byte)QueryCode.Run);
         batch.Write(question, database: 0, protocol: 2, isTransaction: false);
-        ProposeResult? answer = await node.ShardCalls!.AskAsync(new(RedisServer.DoorName, FakeNode.Shard, question.WrittenMemory, changesNothing), TestContext.Current.CancellationToken);
+        ProposeResult? answer = await node.ShardCalls!.CallShardAsync(new(RedisServer.DoorName, FakeNode.Shard, question.WrittenMemory, changesNothing), TestContext.Current.CancellationToken);
         return answer is not { } told ? "here" : told.Outcome != RequestOutcome.Done ? told.Outcome.ToString()
             : Encoding.Latin1.GetString(told.Reply.Span[1..]).Replace("\r\n", " ", StringComparison.Ordinal).Trim();
     }

@@ -39,7 +39,8 @@ public class MemberRemovalTests
             PlacementTable.Empty, static (all, one) => all.With(new(one.Key, one.Value, default, [], default)));
         (door.Node.PlacementMap, door.Node.OtherKeyspaces) = (table, cluster.Node.Keyspaces);
         IEnumerable<NodeFacts> members = cluster.Chunks.Members.Select(
-            one => new NodeFacts(table.TraitsOf(one.Node)) { IsVoter = true, Silence = one.IsDown ? 1 : 0 });
+            one => new NodeFacts(
+                table.TraitsOf(one.Node)) { IsVoter = true, UnreachableMilliseconds = one.IsDown ? 1 : 0 });
         door.Node.Placements = () => new(table, [.. members]) { Keyspaces = door.Node.Keyspaces };
 
         cluster[2].IsDown = true;

@@ -144,7 +144,7 @@ public sealed class ClusterUserTests
             if (step % 20 > 1) { continue; }
             var wanted = new WantedCopy(new(source._store, [0]), "here", machine: 0, isLocked: true);
             if (step % 20 == 1) { largest = Math.Max(largest, wanted.BytesAfter(_machine.Access)); }
-            whole = wanted.BytesAfter(AccessMark.None);
+            whole = wanted.BytesAfter(AccessVersion.None);
             if (wanted.After(_machine.Access) is not { } copy) { continue; }
             Assert.Equal(KvRefusal.None, Apply(KvCaller.Member, copy));
             Assert.Equal(Rights(name => ClusterUsers.Find(_store, name)?.Grants ?? []), Rights(GrantsInSource));
@@ -178,7 +178,7 @@ public sealed class ClusterUserTests
     private KvRefusal Copy(ulong sequence, ulong digest, params CopiedUser[] users) =>
         Apply(KvCaller.Member, Whole(new(sequence, digest, IsLocked: true), users));
 
-    private KvCommand.UsersCopy Whole(AccessMark mark, params CopiedUser[] users) =>
+    private KvCommand.UsersCopy Whole(AccessVersion mark, params CopiedUser[] users) =>
         new(mark, _machine.Access.Digest, Parts: ulong.MaxValue, [.. users], [Writers]);
 
     private KvRefusal Apply(KvCaller caller, KvCommand command)

@@ -21,6 +21,6 @@ public sealed class DeletedKeyspacesTests
         Assert.False(DeletedKeyspaces.Contains(kv.Writer, name));
         kv.Do(new KvCommand.KeyspaceDelete(name));
         Assert.Equal(isRecorded, DeletedKeyspaces.Contains(kv.Writer, name));
-        Assert.Empty(KeyspaceBook.ReadAll(kv.Writer).Told);
+        Assert.Empty(KeyspaceBook.ReadAll(kv.Writer).CdcKeyspaces);
     }
 }

@@ -35,7 +35,7 @@ public sealed class LabelRecordsTests
         _store = new(_machine);
         NodeId[] members = [new(1), new(2), new(3), new(4), new(5)];
         Change(new PlacementChange.Cluster(
-            [.. members.Select(static id => new Placement(new(id.Value), id, ReplicaPart.Voter))], Begins: true));
+            [.. members.Select(static id => new Placement(new(id.Value), id, ReplicaRole.Voter))], ActivatesMap: true));
         foreach (NodeId id in members) { Describe(id.Value, id.Value >= 3 ? "fast,ssd" : ""); }
     }
 
@@ -48,7 +48,8 @@ public sealed class LabelRecordsTests
         Keyspaces = _machine.Keyspaces,
     };
 
-    private string Ties => string.Join(' ', _machine.Placements!.All.Select(static one => $"{one.Copies}{one.Label}"));
+    private string Ties =>
+        string.Join(' ', _machine.Placements!.All.Select(static one => $"{one.ReplicationFactor}{one.Label}"));
 
     [Theory]
     [InlineData("", true)]
@@ -61,7 +62,7 @@ public sealed class LabelRecordsTests
     public void A_member_can_report_only_valid_labels(string labels, bool isValid)
     {
         var described = new PlacementChange.Describe(new(1), "", 1) { Labels = MemberLabels.Parse(labels) };
-        ReadOnlyMemory<byte> command = HostCommand.Describe(described);
+        ReadOnlyMemory<byte> command = HostCommand.DescribeMember(described);
         Assert.Equal(
             isValid ? described : null, HostCommand.ReadPlacementChange(command.Span, [], FeatureLevel.Labels));
         Assert.Equal(
@@ -109,7 +110,7 @@ public sealed class LabelRecordsTests
     {
         Apply(Tied with { Groups = 2, Places = [] });
         ShardPlacements first = _machine.Placements!.Find(Keyspace.Shard)!;
-        Change(new PlacementChange.Report(first.Shard, first.WantedAt, first.Wanted, new(1)));
+        Change(new PlacementChange.Report(first.Shard, first.DesiredAt, first.Desired, new(1)));
         Assert.Equal(KvRefusal.None, Apply(new KvCommand.ShardSplit(first.Shard.Value, 0)));
         Assert.Equal("0 0 3fast 3fast", Ties);
     }
@@ -130,7 +131,7 @@ public sealed class LabelRecordsTests
         string AddVolume()
         {
             ErasureScheme code = isCoded ? Keyspace.Erasure : default;
-            VolumePlaces.Choose(Report, Keyspace, _machine.Keyspaces.Next, code, out ImmutableArray<NodeId> places);
+            VolumePlacer.Choose(Report, Keyspace, _machine.Keyspaces.Next, code, out ImmutableArray<NodeId> places);
             Change(new PlacementChange.AddVolume(Keyspace.Shard, Keyspace.Volumes.Length, isCoded, places));
             return string.Concat(places.Select(static place => place.Value));
         }
@@ -139,12 +140,12 @@ public sealed class LabelRecordsTests
     [Fact]
     public void A_replaced_site_stays_tied_and_prefers_the_label()
     {
-        ImmutableArray<SitePlace> sites = [new("", [new(3)]), new("", [new(4)])];
+        ImmutableArray<SitePlacement> sites = [new("", [new(3)]), new("", [new(4)])];
         Apply(Tied with { Copies = 0, Places = [], Sites = sites, Quorums = new(1, 1) });
         Assert.Null(LabelRules.AgainstLeaving(Report, new(3), isReachable: true));
-        ImmutableArray<NodeId> members = SitePlaces.Choose(Report, [""], 1, [new(3), new(4)], label: "fast")[0].Members;
+        ImmutableArray<NodeId> members = SitePlacer.Choose(Report, [""], 1, [new(3), new(4)], label: "fast")[0].Members;
         Assert.Equal(new(5), Assert.Single(members));
-        Change(new PlacementChange.Site(Keyspace.Sites[0].Shard, IsFilled: false) { Members = members });
+        Change(new PlacementChange.Site(Keyspace.Sites[0].Shard, IsCaughtUp: false) { Members = members });
         Assert.Equal("0 0 1fast 1fast", Ties);
         Describe(3, "");
         Assert.NotNull(LabelRules.AgainstLeaving(Report, new(5), isReachable: true));

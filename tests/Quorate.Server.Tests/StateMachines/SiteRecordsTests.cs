@@ -29,7 +29,7 @@ public sealed class SiteRecordsTests
     {
         _store = new(_machine);
         Change(new PlacementChange.Cluster(
-            [.. Members.Select(static id => new Placement(new(id.Value), id, ReplicaPart.Voter))], Begins: true));
+            [.. Members.Select(static id => new Placement(new(id.Value), id, ReplicaRole.Voter))], ActivatesMap: true));
         Apply(new KvCommand.MemberSeed(
             [.. Members.Select(static id => new MemberRecord(id.Value, "n", [$"http://n{id.Value}:1"], []))]));
         foreach (NodeId id in Members) { Change(new PlacementChange.Describe(id, id.Value < 3 ? "eu/a" : "us_1", 1)); }
@@ -41,8 +41,8 @@ public sealed class SiteRecordsTests
 
     // Each site as SHARD@MEMBERS, with a mark while it is filling.
     private string Sites => string.Join(' ', Keyspace.Sites.Select(site =>
-        $"{site.Shard.Value}@{string.Concat(PlanDraft.HoldersOf(Placed(site.Shard.Value)).Select(id => id.Value))}"
-        + (site.IsFilling ? "?" : "")));
+        $"{site.Shard.Value}@{string.Concat(PlanDraft.HostsOf(Placed(site.Shard.Value)).Select(id => id.Value))}"
+        + (site.IsCatchingUp ? "?" : "")));
 
     private PlacementReport Report => new(_machine.Placements!, [.. _machine.Placements!.Traits.Values.Select(FactsOf)])
     {
@@ -55,23 +55,23 @@ public sealed class SiteRecordsTests
     public void Sites_come_and_go_under_new_ids_and_survive_reopening()
     {
         Apply(Three);
-        Assert.Equal(("3@1 4@2 5@3", 4, 0), (Sites, Placed(2).Wanted.Length, Placed(2).Copies));
+        Assert.Equal(("3@1 4@2 5@3", 4, 0), (Sites, Placed(2).Desired.Length, Placed(2).ReplicationFactor));
         KvCommand.KeyspaceSites replace = Edit with { Removed = new(4), Added = On(4) };
         Apply(replace);
         Assert.Equal(KvRefusal.SitesChanged, Apply(replace with { Removed = default, Added = On(2) }));
-        Change(new PlacementChange.Site(new(3), IsFilled: false));
-        Change(new PlacementChange.Site(new(3), IsFilled: false));
+        Change(new PlacementChange.Site(new(3), IsCaughtUp: false));
+        Change(new PlacementChange.Site(new(3), IsCaughtUp: false));
         _machine.Open(_store);
         Assert.Equal(("7@1? 6@4? 5@3", 3UL, new SiteQuorums(2, 1)), (Sites, Keyspace.SitesVersion, Keyspace.Quorums));
         Assert.True(_machine.Keyspaces.IsDeleted(new(4)));
 
-        Change(new PlacementChange.Site(new(5), IsFilled: false));
+        Change(new PlacementChange.Site(new(5), IsCaughtUp: false));
         Assert.Equal(KvRefusal.LastFilledSite, Apply(Edit with { Removed = new(5) }));
-        Change(new PlacementChange.Site(new(6), IsFilled: true));
+        Change(new PlacementChange.Site(new(6), IsCaughtUp: true));
         Apply(Edit with { Removed = new(5) });
         Assert.Equal("7@1? 6@4", Sites);
         Assert.Equal(KvRefusal.Malformed, Apply(Edit with { Removed = new(7) })); // W is not lowered silently.
-        Assert.Distinct(_machine.Placements!.All.SelectMany(static shard => shard.Wanted).Select(one => one.Replica));
+        Assert.Distinct(_machine.Placements!.All.SelectMany(static shard => shard.Desired).Select(one => one.Replica));
         Apply(new KvCommand.KeyspaceDelete("a"));
         Assert.Equal(ShardId.First, Assert.Single(_machine.Placements.All).Shard);
     }
@@ -133,7 +133,7 @@ public sealed class SiteRecordsTests
         Apply(Regions);
         Move(site: 3, from: 1, to: 4);
         Assert.Equal("3@1 4@3", Sites);
-        Change(new PlacementChange.Report(new(3), Placed(3).WantedAt, Placed(3).Wanted, new(1)));
+        Change(new PlacementChange.Report(new(3), Placed(3).DesiredAt, Placed(3).Desired, new(1)));
         Assert.Empty(Report.Plan.Steps);
         Change(new PlacementChange.Describe(new(1), "europe", 1));
         Assert.Equal([(1UL, 2UL)], Report.Plan.Steps.Select(static step => (step.From.Value, step.To.Value)));
@@ -158,8 +158,8 @@ public sealed class SiteRecordsTests
         Assert.Equal(KvRefusal.HoldsSite, Removal(3, isHeard: false));
         Change(SiteRebuilds.Next(Report, Keyspace)!);
         Assert.Equal(("6@4? 4@2 5@3", KvRefusal.HoldsSite), (Sites, Removal(3, isHeard: false)));
-        Assert.True(Report.Groups().Single(static group => group.Shard.Shard.Value == 6).IsShort);
-        Change(new PlacementChange.Site(new(6), IsFilled: true));
+        Assert.True(Report.Groups().Single(static group => group.Shard.Shard.Value == 6).IsUnderReplicated);
+        Change(new PlacementChange.Site(new(6), IsCaughtUp: true));
         Assert.Equal(KvRefusal.None, Removal(3, isHeard: false));
     }
 
@@ -169,12 +169,14 @@ public sealed class SiteRecordsTests
         Apply(Three);
         Leave(3, 4);
         Assert.Null(SiteRebuilds.Next(Report, Keyspace));
-        Assert.DoesNotContain(Report.Groups(), static group => group.Shard.Copies > 0 && group.IsUnavailable);
+        Assert.DoesNotContain(
+            Report.Groups(), static group => group.Shard.ReplicationFactor > 0 && group.IsUnavailable);
         Leave(2);
-        Assert.Equal(2, Report.Groups().Count(static group => group.Shard.Copies > 0 && group.IsUnavailable));
+        Assert.Equal(
+            2, Report.Groups().Count(static group => group.Shard.ReplicationFactor > 0 && group.IsUnavailable));
         while (SiteRebuilds.Next(Report, Keyspace) is { } change) { Change(change); }
         Assert.Equal("3@1 6@1? 7@1?", Sites);
-        Assert.Equal(Keyspace, Assert.Single(Report.Crowded()));
+        Assert.Equal(Keyspace, Assert.Single(Report.KeyspacesWithMisplacedSites()));
     }
 
     [Fact]
@@ -216,10 +218,10 @@ public sealed class SiteRecordsTests
         Assert.Equal(KvRefusal.KeyspacePlaces, Apply(crowded, FeatureLevel.SiteQuorums - 1));
         Assert.Equal(KvRefusal.None, Apply(crowded));
         Apply(new KvCommand.KeyspaceRestoreEnd("a", 1, IsComplete: true));
-        Assert.Equal(3, Report.Groups().Count(static group => group.IsShort));
+        Assert.Equal(3, Report.Groups().Count(static group => group.IsUnderReplicated));
         Settle();
         foreach (PlacementStep step in Report.Plan.Steps) { Move(step.Shard.Value, step.From.Value, step.To.Value); }
-        Assert.Distinct(Keyspace.Sites.Select(site => PlanDraft.HoldersOf(Placed(site.Shard.Value)).Single()));
+        Assert.Distinct(Keyspace.Sites.Select(site => PlanDraft.HostsOf(Placed(site.Shard.Value)).Single()));
     }
 
     [Fact]
@@ -233,7 +235,7 @@ public sealed class SiteRecordsTests
         Move(site: 4, from: 2, to: 3);
         Assert.Equal("3@1 4@2", Sites); // The rule of older entries.
         Change(HostCommand.ReadPlacementChange(
-            HostCommand.Move(new(new(4), Placed(4).WantedAt, new(3), new(2))).Span, [], FeatureLevel.SiteQuorums)!);
+            HostCommand.Move(new(new(4), Placed(4).DesiredAt, new(3), new(2))).Span, [], FeatureLevel.SiteQuorums)!);
         Assert.Equal("3@1 4@3", Sites);
         Settle();
         Change(new PlacementChange.Describe(new(4), "ap", 1));
@@ -243,7 +245,7 @@ public sealed class SiteRecordsTests
     [Fact]
     public void Older_entries_cannot_name_the_members_of_a_replacement()
     {
-        ReadOnlyMemory<byte> command = HostCommand.Site(new(new(3), IsFilled: false) { Members = [new(4)] });
+        ReadOnlyMemory<byte> command = HostCommand.UpdateSite(new(new(3), IsCaughtUp: false) { Members = [new(4)] });
         Assert.Null(HostCommand.ReadPlacementChange(command.Span, [], FeatureLevel.SiteQuorums - 1));
         PlacementChange? read = HostCommand.ReadPlacementChange(command.Span, [], FeatureLevel.SiteQuorums);
         Assert.Equal(new(4), Assert.Single(Assert.IsType<PlacementChange.Site>(read).Members));
@@ -251,7 +253,7 @@ public sealed class SiteRecordsTests
 
     [Fact]
     public void New_sites_avoid_each_others_zones() => Assert.All(Members, taken => Assert.NotEqual(
-        taken.Value < 3, SitePlaces.Choose(Report, [""], replicas: 1, [taken])[0].Members[0].Value < 3));
+        taken.Value < 3, SitePlacer.Choose(Report, [""], replicas: 1, [taken])[0].Members[0].Value < 3));
 
     [Fact]
     public void A_dump_records_the_regions_and_the_quorums()
@@ -263,7 +265,7 @@ public sealed class SiteRecordsTests
         Assert.DoesNotContain('_', header.Program); // A backup's catalogue would read it as a space.
     }
 
-    private static SitePlace On(ulong member, string region = "") => new(region, [new(member)]);
+    private static SitePlacement On(ulong member, string region = "") => new(region, [new(member)]);
 
     private static byte[] Encode(KvCommand command)
     {
@@ -275,17 +277,18 @@ public sealed class SiteRecordsTests
     private ShardPlacements Placed(ulong shard) => _machine.Placements!.Find(new(shard))!;
 
     private void Move(ulong site, ulong from, ulong to) =>
-        Change(new PlacementChange.Move(new(site), Placed(site).WantedAt, new(to), new(from)));
+        Change(new PlacementChange.Move(new(site), Placed(site).DesiredAt, new(to), new(from)));
 
     private NodeFacts FactsOf(MemberTraits member) =>
-        new(member) { IsVoter = true, Load = Idle, Mode = member.Mode, Silence = member.Node.Value == _silent ? 1 : 0 };
+        new(member) { IsVoter = true, Load = Idle, Mode = member.Mode,
+            UnreachableMilliseconds = member.Node.Value == _silent ? 1 : 0 };
 
     private void Leave(params ulong[] ids) => Change(new PlacementChange.Cluster(
         [
             .. Report.Nodes.Where(member => !ids.Contains(member.Node.Value))
-                .Select(static member => new Placement(new(member.Node.Value), member.Node, ReplicaPart.Voter)),
+                .Select(static member => new Placement(new(member.Node.Value), member.Node, ReplicaRole.Voter)),
         ],
-        Begins: false));
+        ActivatesMap: false));
 
     // Every shard reports that it has the members that are wanted.
     private void Settle()
@@ -293,14 +296,15 @@ public sealed class SiteRecordsTests
         foreach (ShardPlacements shard in _machine.Placements!.All)
         {
             Change(new PlacementChange.Report(
-                shard.Shard, shard.WantedAt, [.. shard.Wanted.Where(static one => one.Part != ReplicaPart.None)],
+                shard.Shard, shard.DesiredAt, [.. shard.Desired.Where(static one => one.Role != ReplicaRole.None)],
                 new(_entry)));
         }
     }
 
     private KvRefusal Removal(ulong id, bool isHeard) => RemovalRules.Against(
         new(id), _machine.Keyspaces, _machine.Placements,
-        [.. Report.Nodes.Select(one => new MemberFact(one.Node, false, isHeard || one.Node.Value != id, true, false))]);
+        [.. Report.Nodes.Select(
+            one => new MemberHealth(one.Node, false, isHeard || one.Node.Value != id, true, false))]);
 
     private string? Drain(ulong id) => LeaveRules.Objection(Report, new(id), _ => "a", false, _machine.Keyspaces);
 

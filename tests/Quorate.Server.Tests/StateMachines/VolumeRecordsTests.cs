@@ -40,7 +40,7 @@ public sealed class VolumeRecordsTests
         Assert.Equal([Index, Volume], Keyspace.AllShards);
         Assert.Equal([Index], Keyspace.Shards);
         Assert.Equal((90, 91), (Keyspace.MachineOf(Index), Keyspace.MachineOf(Volume)));
-        Assert.Equal([1UL, 3, 5], Placed.Wanted.Select(static replica => replica.Node.Value));
+        Assert.Equal([1UL, 3, 5], Placed.Desired.Select(static replica => replica.Node.Value));
         Assert.Empty(Keyspace.VotersOf(Volume).Intersect(Keyspace.Voters));
 
         for (int count = 1; count < 6; count++) { Add(count, isCoded: false, 2, 3, 4); }
@@ -96,10 +96,10 @@ public sealed class VolumeRecordsTests
         Keyspace before = Keyspace;
         _machine.Open(_store);
         Assert.Equal((new KeyspaceRestore(7, 8), Coded.Erasure), (Keyspace.Restore, Keyspace.Erasure));
-        Assert.Equal<ReplicaPlace>(before.VotersOf(Volume), Keyspace.VotersOf(Volume));
+        Assert.Equal<ReplicaLocation>(before.VotersOf(Volume), Keyspace.VotersOf(Volume));
         Assert.Equal(Coded.Erasure, Assert.Single(Keyspace.Volumes).Erasure);
         Assert.Equal(new ShardId(4), _machine.Keyspaces.Next);
-        Assert.False(RestoreState.Fills(Keyspace, Volume));
+        Assert.False(RestoreState.IsRestoreTarget(Keyspace, Volume));
     }
 
     [Fact]
@@ -107,16 +107,16 @@ public sealed class VolumeRecordsTests
     {
         Begin(1, Plain);
         Add(expected: 0, isCoded: false, 1);
-        Assert.Equal(1, Placed.Copies);
+        Assert.Equal(1, Placed.ReplicationFactor);
         SetMembers(5);
-        Assert.Equal(3, Placed.Copies);
+        Assert.Equal(3, Placed.ReplicationFactor);
         Apply(new KvCommand.KeyspaceCopies("a", 5));
-        Assert.Equal(5, Placed.Copies);
+        Assert.Equal(5, Placed.ReplicationFactor);
         Apply(new KvCommand.KeyspaceCopies("a", 0));
-        Assert.Equal(3, Placed.Copies);
+        Assert.Equal(3, Placed.ReplicationFactor);
         SetMembers(3);
         Apply(new KvCommand.MemberSetMode(3, MemberMode.Leaving, 0));
-        Assert.Equal(2, Placed.Copies);
+        Assert.Equal(2, Placed.ReplicationFactor);
     }
 
     [Fact]
@@ -140,7 +140,7 @@ public sealed class VolumeRecordsTests
         Assert.Equal(KvRefusal.None, Removal(5, isRunning: false));
         SetMembers(4);
         Assert.Equal(KvRefusal.HoldsLastFragments, Removal(4, isRunning: false));
-        Assert.Equal(6, Placed.Copies);
+        Assert.Equal(6, Placed.ReplicationFactor);
     }
 
     [Fact]
@@ -161,11 +161,11 @@ public sealed class VolumeRecordsTests
         SetMembers(2);
         var map = new ShardMap(
             ShardId.Cluster, _machine.Keyspaces, _machine.Placements, [.. _members.Select(Voter)], new(_entry));
-        Assert.True(map.IsDoneWith(new(3), Index, Keyspace.Voters[2].Replica, hasLeft: true));
-        Assert.False(map.IsDoneWith(new(3), Volume, Keyspace.VotersOf(Volume)[2].Replica, hasLeft: true));
+        Assert.True(map.MayDiscard(new(3), Index, Keyspace.Voters[2].Replica, hasLeft: true));
+        Assert.False(map.MayDiscard(new(3), Volume, Keyspace.VotersOf(Volume)[2].Replica, hasLeft: true));
     }
 
-    private static Placement Voter(ulong id) => new(new(id), new(id), ReplicaPart.Voter);
+    private static Placement Voter(ulong id) => new(new(id), new(id), ReplicaRole.Voter);
 
     private static byte[] Encode(KvCommand command)
     {
@@ -184,7 +184,7 @@ public sealed class VolumeRecordsTests
     private void SetMembers(int count)
     {
         _members = [.. Enumerable.Range(1, count).Select(static id => (ulong)id)];
-        Change(new PlacementChange.Cluster([.. _members.Select(Voter)], Begins: true));
+        Change(new PlacementChange.Cluster([.. _members.Select(Voter)], ActivatesMap: true));
     }
 
     private void Add(int expected, bool isCoded, params ulong[] places) =>
@@ -203,9 +203,9 @@ public sealed class VolumeRecordsTests
 
     private KvRefusal Removal(ulong id, bool isRunning)
     {
-        MemberVerdict verdict = _machine.JudgeMembers(
+        MemberVerdict verdict = _machine.ValidateMemberChange(
             Encode(new KvCommand.MemberRemove(id, KvRefusal.NotJudged)),
-            [.. _members.Select(one => new MemberFact(new(one), false, isRunning || one != id, true, one == 1))],
+            [.. _members.Select(one => new MemberHealth(new(one), false, isRunning || one != id, true, one == 1))],
             new(99), _store)!;
         Assert.True(KvCommand.TryDecode(verdict.Command, out KvCommand? judged));
         return Assert.IsType<KvCommand.MemberRemove>(judged).Refusal;

@@ -185,10 +185,10 @@ public sealed class CertificateReloaderTests : IDisposable
         builder.AddEntry(b);
         byte[] der = builder.Build(ca, 1, DateTimeOffset.UtcNow.AddDays(1), HashAlgorithmName.SHA256);
         RevocationList list = RevocationList.Parse("x.crl", isPem ? System.Text.Encoding.ASCII.GetBytes(PemEncoding.WriteString("X509 CRL", der)) : der);
-        Assert.True(list.Has(b));
-        Assert.False(list.Has(a));
+        Assert.True(list.IsRevoked(b));
+        Assert.False(list.IsRevoked(a));
         Assert.False(RevocationList.Parse("y.crl", new CertificateRevocationListBuilder().Build(
-            ca, 1, DateTimeOffset.UtcNow.AddDays(1), HashAlgorithmName.SHA256)).Has(b));
+            ca, 1, DateTimeOffset.UtcNow.AddDays(1), HashAlgorithmName.SHA256)).IsRevoked(b));
         Assert.Throws<TlsFileException>(() => RevocationList.Parse("z.crl", [1, 2, 3]));
     }
 

@@ -49,14 +49,15 @@ public sealed class PeerTlsTests : IDisposable
     {
         using PeerEnd two = End(2, _ours.Options("b"), options => options with
         {
-            Answer = _ => "roster"u8.ToArray(),
-            AnswerMember = _ => "report"u8.ToArray(),
+            QuestionHandler = _ => "roster"u8.ToArray(),
+            MemberQuestionHandler = _ => "report"u8.ToArray(),
         });
         using PeerEnd one = End(1, _ours.Options("a"));
         Acquaint(one, two);
         var keeper = new CertificateReloader(_ours.Options(certificate), "peer", new RecordingLog());
-        ReadOnlyMemory<byte> answer = PeerInquiry.Ask(
-            PeerTls.Streams(keeper, listens: true), new PeerAddress(two.Node, "localhost", two.Port, IsTls: true),
+        ReadOnlyMemory<byte> answer = PeerInquiry.Query(
+            PeerTls.Streams(keeper, listensWithTls: true),
+            new PeerAddress(two.Node, "localhost", two.Port, IsTls: true),
             "?"u8.ToArray(), TimeSpan.FromSeconds(30));
         Assert.Equal(expected, System.Text.Encoding.ASCII.GetString(answer.Span));
     }
@@ -163,7 +164,8 @@ public sealed class PeerTlsTests : IDisposable
         keeper.CloseRevoked();
         Eventually.True(() => !one.IsConnectedTo(2) && !two.IsConnectedTo(1), "its end");
 
-        PeerOptions WithList(PeerOptions options) => options with { Streams = PeerTls.Streams(keeper, listens: true) };
+        PeerOptions WithList(
+            PeerOptions options) => options with { Streams = PeerTls.Streams(keeper, listensWithTls: true) };
     }
 
     // Goal: only the common names that the operator named are peers.
@@ -261,7 +263,7 @@ public sealed class PeerTlsTests : IDisposable
         var log = new RecordingLog();
         return new PeerEnd(node, o =>
         {
-            PeerOptions options = tls is null ? o : o with { Streams = PeerTls.Streams(new CertificateReloader(tls, "peer", log), listens: true) };
+            PeerOptions options = tls is null ? o : o with { Streams = PeerTls.Streams(new CertificateReloader(tls, "peer", log), listensWithTls: true) };
             return change?.Invoke(options) ?? options;
         });
     }

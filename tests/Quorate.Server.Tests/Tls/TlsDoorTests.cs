@@ -252,7 +252,7 @@ public sealed class TlsDoorTests : IAsyncDisposable
     [InlineData(false, "-")]
     public async Task The_common_name_is_the_user(bool namesUsers, string expected)
     {
-        var keeper = new CertificateReloader(_ours.Options("server") with { NamesUsers = namesUsers }, "client", NoLog.Instance);
+        var keeper = new CertificateReloader(_ours.Options("server") with { UsesCommonNameAsUser = namesUsers }, "client", NoLog.Instance);
         DoorPort any = new("https", new IPEndPoint(IPAddress.Loopback, 0)) { IsTls = true };
         await using DoorHost host = await DoorHost.StartAsync(
             new DoorHostOptions { Tls = keeper },

@@ -65,7 +65,7 @@ public sealed class TrustPathTests
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(ClientUsage));
         bool isBuilt = chain.Build(_certificates[certificate]);
         TrustPath path = TrustPath.Find(_certificates[certificate], chain, isBuilt ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateChainErrors);
-        Assert.Equal(kind, path.Objection()?.Kind);
+        Assert.Equal(kind, path.FindRejection()?.Kind);
         Assert.Equal(certificate, path.Certificates[0].GetNameInfo(X509NameType.SimpleName, forIssuer: false));
     }
 

@@ -13,7 +13,7 @@ public sealed class EntryQuestionTests
 
     private static readonly (ShardId, LogIndex)[] Entries = [(new(1), new(7)), (new(ulong.MaxValue), new(ulong.MaxValue))];
 
-    private static byte[]? Answer(ReadOnlySpan<byte> question, params ImmutableArray<EntryMoments> moments) => EntryQuestion.Answer(question, asked => Task.FromResult(asked.Length == moments.Length ? moments : []));
+    private static byte[]? Answer(ReadOnlySpan<byte> question, params ImmutableArray<EntryTimestamps> moments) => EntryQuestion.Answer(question, asked => Task.FromResult(asked.Length == moments.Length ? moments : []));
 
     // Goal: moments are told by the asker's clock, though the other's is an hour ahead; what is not known stays so.
     [Fact]
@@ -23,10 +23,10 @@ public sealed class EntryQuestionTests
         byte[] answer = Answer(EntryQuestion.Write(Entries), new(now - Stopwatch.Frequency, now, 0, 0), default)!;
         long took = Stopwatch.GetElapsedTime(now).Ticks * 100;
         long asked = ClockLook.Now().Unix - (3600 * Second);
-        ImmutableArray<EntryMoments> read = EntryQuestion.Read(answer, Entries.Length, asked, asked);
-        Assert.InRange(read[0].Synced - read[0].Logged, Second - 1000, Second + 1000);
+        ImmutableArray<EntryTimestamps> read = EntryQuestion.Read(answer, Entries.Length, asked, asked);
+        Assert.InRange(read[0].Synced - read[0].Appended, Second - 1000, Second + 1000);
         Assert.InRange(read[0].Synced, asked - took - 1000, asked);
-        Assert.Equal((0, 0), (read[0].Agreed, read[0].Applied));
+        Assert.Equal((0, 0), (read[0].Committed, read[0].Applied));
         Assert.Equal(default, read[1]);
     }
 
@@ -36,7 +36,7 @@ public sealed class EntryQuestionTests
         long before = ClockLook.Now().Unix;
         byte[] answer = Answer(EntryQuestion.Write(Entries), new(Stopwatch.GetTimestamp(), 0, 0, 0), default)!;
         long after = ClockLook.Now().Unix;
-        Assert.InRange(EntryQuestion.Read(answer, Entries.Length, before - (5 * Second), after + Second)[0].Logged, before - 1000, after + 1000);
+        Assert.InRange(EntryQuestion.Read(answer, Entries.Length, before - (5 * Second), after + Second)[0].Appended, before - 1000, after + 1000);
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class EntryQuestionTests
             byte[] bytes = [.. (round % 2 == 0 ? question : answer)];
             for (int i = random.Next(4); i > 0; i--) { bytes[random.Next(bytes.Length)] = (byte)random.Next(256); }
             bytes = bytes[..random.Next(bytes.Length + 1)];
-            _ = Answer(bytes, new EntryMoments(1, 2, 3, 4));
+            _ = Answer(bytes, new EntryTimestamps(1, 2, 3, 4));
             Assert.True(EntryQuestion.Read(bytes, 2, 10 * Second, 20 * Second).Length is 0 or 2);
         }
     }

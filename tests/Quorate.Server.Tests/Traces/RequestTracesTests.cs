@@ -39,8 +39,8 @@ public sealed class RequestTracesTests
         for (int i = 0; i < 3; i++)
         {
             int at = i;
-            NodeRuntime started = nodes.Start(i + 1, options => options with { Peer = options.Peer with { Answer = question => reports[at]?.Answer(question.Span) ?? [] } });
-            reports[i] = new NodeReport(started, started.Counters, new global::Quorate.Admin.Dashboard.Reports.EventLog(NoLog.Instance), "1") { Moments = started.MomentsAsync };
+            NodeRuntime started = nodes.Start(i + 1, options => options with { Peer = options.Peer with { QuestionHandler = question => reports[at]?.Answer(question.Span) ?? [] } });
+            reports[i] = new NodeReport(started, started.Counters, new global::Quorate.Admin.Dashboard.Reports.EventLog(NoLog.Instance), "1") { Moments = started.EntryTimestampsAsync };
         }
 
         nodes.Lead(2);
@@ -59,7 +59,7 @@ public sealed class RequestTracesTests
         traces.Start();
 
         // The nodes are asked once, a moment later: one that stands still just then, or was not needed and is behind, is left out or late.
-        node.TimesAll = true;
+        node.TimesAllRequests = true;
         RequestTrace? trace = null;
         Eventually.True(
             () =>

@@ -172,7 +172,7 @@ public sealed class BackupMomentTests
             {
                 KeyValueHarness shard = _shards[_writes++ % Shards];
                 IShardTransactions gates = shard.Machine.Transactions!;
-                if (gates.WritesPausedUntil > 0) { gates.NoteWrite(shard.Index.Next, shard.Writer); }
+                if (gates.WritesPausedUntil > 0) { gates.RecordWriteDuringPause(shard.Index.Next, shard.Writer); }
                 shard.Do(KeyValueHarness.Put("plain"));
             }
             else { SendTransactionCommand(); }

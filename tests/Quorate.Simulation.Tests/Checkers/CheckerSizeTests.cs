@@ -87,7 +87,7 @@ public sealed class CheckerSizeTests
                     (int, int)[] next = [.. log.Skip(read[one]).Take(_random.Below(8))];
                     read[one] += next.Length;
                     _history.Add(HistoryEvent.Create(consumers[one], HistoryEventType.Invoke, "poll", time, $"k{key}"));
-                    _history.Add(HistoryEvent.Create(consumers[one], HistoryEventType.Ok, "poll", time + 5, $"k{key}", more: ("records", ListOf(next))));
+                    _history.Add(HistoryEvent.Create(consumers[one], HistoryEventType.Ok, "poll", time + 5, $"k{key}", extraFields: ("records", ListOf(next))));
                 }
                 else
                 {
@@ -147,7 +147,7 @@ public sealed class CheckerSizeTests
 
     private void Add(int process, HistoryEventType type, string function, int key, long time, JsonNode? value, (string, JsonNode?)? more) =>
         _history.Add(more is { } member
-            ? HistoryEvent.Create(process, type, function, time, $"k{key}", value, more: member)
+            ? HistoryEvent.Create(process, type, function, time, $"k{key}", value, extraFields: member)
             : HistoryEvent.Create(process, type, function, time, $"k{key}", value));
 
     private void MustBeLegal(string model)

@@ -14,19 +14,19 @@ public sealed class HistoryReaderTests
         HistoryOperation cas = history.Invoke(3, "cas", 10, "k1", new System.Text.Json.Nodes.JsonArray(1, 2));
         history.Add(HistoryEvent.Create(-1, HistoryEventType.Info, "partition", 11, value: "n1 | n2 n3"));
         history.Complete(cas, HistoryEventType.Ok, 12, applied: false);
-        history.Add(HistoryEvent.Create(4, HistoryEventType.Invoke, "put", 13, "k2", "v", more: ("lease", 7)));
+        history.Add(HistoryEvent.Create(4, HistoryEventType.Invoke, "put", 13, "k2", "v", extraFields: ("lease", 7)));
         var bytes = new MemoryStream();
         HistoryWriter.Write(bytes, history, "register", new() { ["seed"] = 5 });
 
         History read = HistoryReader.Read(new MemoryStream(bytes.ToArray()));
 
         Assert.Equal(history.Events.Select(e => e.ToString()), read.Events.Select(e => e.ToString()));
-        Assert.Equal(("register", 5), (read.Model, read.About.GetProperty("seed").GetInt32()));
-        Assert.Equal((2, 1, 1), (read.Operations.Count, read.Unknown, read.Faults.Count()));
+        Assert.Equal(("register", 5), (read.Model, read.Metadata.GetProperty("seed").GetInt32()));
+        Assert.Equal((2, 1, 1), (read.Operations.Count, read.UnknownCount, read.Faults.Count()));
         HistoryOperation first = read.Operations[0];
         Assert.Equal((3, "cas", "k1", 10L, 12L, HistoryOutcome.Ok, false), (first.Process, first.Function, first.Key, first.Invoked, first.Returned, first.Outcome, first.Completion!.Applied));
         Assert.Equal([2, 3, 4, 5], read.Events.Select(e => e.Line));
-        Assert.Equal(7, read.Operations[1].Invoke.Member("lease").GetInt32());
+        Assert.Equal(7, read.Operations[1].Invoke.GetField("lease").GetInt32());
         Assert.Equal((long.MaxValue, true), (read.Operations[1].Returned, read.Operations[1].IsUnknown));
     }
 

@@ -116,7 +116,7 @@ public sealed class LeaseBruteForceTests
         foreach (Step step in steps)
         {
             history.Add(step.Function == "grant"
-                ? HistoryEvent.Create(step.Process, HistoryEventType.Invoke, "grant", step.From, "s", more: ("least", step.Answer))
+                ? HistoryEvent.Create(step.Process, HistoryEventType.Invoke, "grant", step.From, "s", extraFields: ("least", step.Answer))
                 : HistoryEvent.Create(step.Process, HistoryEventType.Invoke, step.Function, step.From, "s"));
             if (step.Outcome == HistoryOutcome.Unknown) { continue; }
             HistoryEventType type = step.IsOk ? HistoryEventType.Ok : HistoryEventType.Fail;

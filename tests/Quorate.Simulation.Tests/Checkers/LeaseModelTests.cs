@@ -49,7 +49,7 @@ public sealed class LeaseModelTests
     private static HistoryEvent[] Op(string function, long from, long? to, int? value, long? least = null)
     {
         HistoryEvent asked = least is { } time
-            ? HistoryEvent.Create((int)from, HistoryEventType.Invoke, function, from, "s", more: ("least", time))
+            ? HistoryEvent.Create((int)from, HistoryEventType.Invoke, function, from, "s", extraFields: ("least", time))
             : HistoryEvent.Create((int)from, HistoryEventType.Invoke, function, from, "s");
         return to is { } answered ? [asked, HistoryEvent.Create((int)from, HistoryEventType.Ok, function, answered, value: value)] : [asked];
     }

@@ -86,13 +86,13 @@ public sealed class LockBruteForceTests
         {
             history.Add(Function switch
             {
-                "acquire" when Ttl is { } ttl => HistoryEvent.Create(Process, HistoryEventType.Invoke, Function, From, "l", more: ("ttl", ttl)),
-                "use" => HistoryEvent.Create(Process, HistoryEventType.Invoke, Function, From, "l", more: ("token", Token)),
+                "acquire" when Ttl is { } ttl => HistoryEvent.Create(Process, HistoryEventType.Invoke, Function, From, "l", extraFields: ("ttl", ttl)),
+                "use" => HistoryEvent.Create(Process, HistoryEventType.Invoke, Function, From, "l", extraFields: ("token", Token)),
                 _ => HistoryEvent.Create(Process, HistoryEventType.Invoke, Function, From, "l"),
             });
             HistoryEventType type = Outcome switch { HistoryOutcome.Ok => HistoryEventType.Ok, HistoryOutcome.Failed => HistoryEventType.Fail, _ => HistoryEventType.Info };
             history.Add(IsOk && Function == "acquire"
-                ? HistoryEvent.Create(Process, type, Function, To, "l", more: ("token", Token))
+                ? HistoryEvent.Create(Process, type, Function, To, "l", extraFields: ("token", Token))
                 : HistoryEvent.Create(Process, type, Function, To, "l"));
         }
     }

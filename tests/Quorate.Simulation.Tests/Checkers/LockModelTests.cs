@@ -60,7 +60,8 @@ public sealed class LockModelTests
             {
                 string f = client.Token > 0 ? random.Chance(1, 2) ? "use" : "release" : "acquire";
                 (string, System.Text.Json.Nodes.JsonNode?)[] more = f == "acquire" ? [("ttl", 40)] : f == "use" ? [("token", client.Token)] : [];
-                history.Add(HistoryEvent.Create(client.Process, HistoryEventType.Invoke, f, time, "l", more: more));
+                history.Add(
+                    HistoryEvent.Create(client.Process, HistoryEventType.Invoke, f, time, "l", extraFields: more));
                 client.Open = history.Operations[^1];
             }
             else if (client.Open.Function == "acquire" && client.Token == 0)
@@ -75,7 +76,7 @@ public sealed class LockModelTests
                 bool isOk = client.Open.Function != "use" || (client.Token == token);
                 (string, System.Text.Json.Nodes.JsonNode?)[] more = client.Open.Function == "acquire" && !isLost ? [("token", client.Token)] : [];
                 history.Add(HistoryEvent.Create(
-                    client.Process, isLost ? HistoryEventType.Info : isOk ? HistoryEventType.Ok : HistoryEventType.Fail, client.Open.Function, time, "l", more: more));
+                    client.Process, isLost ? HistoryEventType.Info : isOk ? HistoryEventType.Ok : HistoryEventType.Fail, client.Open.Function, time, "l", extraFields: more));
                 if (client.Open.Function == "release" || isLost) { client.Token = 0; }
                 if (isLost) { client.Process = next++; }
                 client.Open = null;
@@ -129,7 +130,7 @@ public sealed class LockModelTests
         }
 
         private HistoryEvent Line(HistoryEventType type, long time, (string Name, long Value)? member) => member is { } m
-            ? HistoryEvent.Create(Process, type, Function, time, Key, more: (m.Name, m.Value))
+            ? HistoryEvent.Create(Process, type, Function, time, Key, extraFields: (m.Name, m.Value))
             : HistoryEvent.Create(Process, type, Function, time, Key);
     }
 }

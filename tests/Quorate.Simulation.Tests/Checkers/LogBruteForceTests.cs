@@ -225,16 +225,17 @@ public sealed class LogBruteForceTests
             history.Add(Function switch
             {
                 "send" => HistoryEvent.Create(Process, HistoryEventType.Invoke, Function, From, "p", Value),
-                "assign" => HistoryEvent.Create(Process, HistoryEventType.Invoke, Function, From, "p", more: ("offset", Offset)),
+                "assign" => HistoryEvent.Create(Process, HistoryEventType.Invoke, Function, From, "p", extraFields: ("offset", Offset)),
                 _ => HistoryEvent.Create(Process, HistoryEventType.Invoke, Function, From, "p"),
             });
             if (Outcome == HistoryOutcome.Unknown) { return; }
             HistoryEventType type = IsOk ? HistoryEventType.Ok : HistoryEventType.Fail;
             history.Add(Function switch
             {
-                "send" when IsOk => HistoryEvent.Create(Process, type, Function, To, "p", more: ("offset", Offset)),
+                "send" when IsOk =>
+                    HistoryEvent.Create(Process, type, Function, To, "p", extraFields: ("offset", Offset)),
                 "poll" or "drain" => HistoryEvent.Create(
-                    Process, type, Function, To, "p", more: ("records", new JsonArray([.. Records.Select(r => new JsonArray(r.Offset, r.Value))]))),
+                    Process, type, Function, To, "p", extraFields: ("records", new JsonArray([.. Records.Select(r => new JsonArray(r.Offset, r.Value))]))),
                 _ => HistoryEvent.Create(Process, type, Function, To, "p"),
             });
         }

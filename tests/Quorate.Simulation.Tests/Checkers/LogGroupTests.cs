@@ -129,8 +129,8 @@ public sealed class LogGroupTests
     // One after the other, each by a process of its own.
     private void Add(string function, string key, JsonNode? value, HistoryEventType type, (string, JsonNode?)[] asked, (string, JsonNode?)[] heard)
     {
-        _history.Add(HistoryEvent.Create(_process, HistoryEventType.Invoke, function, _time++, key, value, more: asked));
-        _history.Add(HistoryEvent.Create(_process++, type, function, _time++, key, more: heard));
+        _history.Add(HistoryEvent.Create(_process, HistoryEventType.Invoke, function, _time++, key, value, extraFields: asked));
+        _history.Add(HistoryEvent.Create(_process++, type, function, _time++, key, extraFields: heard));
     }
 
     private IEnumerable<string> Rules() => Models.Find("log")!.Check(_history, new CheckOptions()).Violations.Select(static violation => violation.Rule);

@@ -42,7 +42,7 @@ public sealed class LogModelTests
         var history = new History();
         history.Complete(history.Invoke(1, "send", 0, "p", 10), HistoryEventType.Fail, 1);
         HistoryOperation poll = history.Invoke(2, "poll", 2, "p");
-        history.Add(HistoryEvent.Create(poll.Process, HistoryEventType.Ok, "poll", 3, "p", more: ("records", new JsonArray(new JsonArray(0, 10)))));
+        history.Add(HistoryEvent.Create(poll.Process, HistoryEventType.Ok, "poll", 3, "p", extraFields: ("records", new JsonArray(new JsonArray(0, 10)))));
         Assert.Equal("refused record", Assert.Single(Models.Find("log")!.Check(history, new CheckOptions()).Violations).Rule);
     }
 
@@ -67,14 +67,14 @@ public sealed class LogModelTests
     {
         var history = new History();
         int process = 0;
-        foreach ((string key, int value, _, (string, JsonNode?)[] more) in sends) { history.Add(HistoryEvent.Create(process++, HistoryEventType.Invoke, "send", 0, key, value, more: more)); }
+        foreach ((string key, int value, _, (string, JsonNode?)[] more) in sends) { history.Add(HistoryEvent.Create(process++, HistoryEventType.Invoke, "send", 0, key, value, extraFields: more)); }
         for (int time = 1; time < 5; time += 2)
         {
             foreach (string key in sends.Select(static send => send.Key).Distinct())
             {
                 JsonArray records = new([.. sends.Where(send => send.Key == key && send.Offset is not null).OrderBy(static send => send.Offset).Select(static send => new JsonArray(send.Offset, send.Value))]);
                 history.Add(HistoryEvent.Create(process, HistoryEventType.Invoke, "drain", time, key));
-                history.Add(HistoryEvent.Create(process++, HistoryEventType.Ok, "drain", time + 1, key, more: ("records", records)));
+                history.Add(HistoryEvent.Create(process++, HistoryEventType.Ok, "drain", time + 1, key, extraFields: ("records", records)));
             }
         }
 
@@ -160,13 +160,15 @@ public sealed class LogModelTests
         public IEnumerable<HistoryEvent> Lines()
         {
             yield return Start is { } start
-                ? HistoryEvent.Create(Process, HistoryEventType.Invoke, Function, From, "p", more: ("offset", start))
+                ? HistoryEvent.Create(
+                    Process, HistoryEventType.Invoke, Function, From, "p", extraFields: ("offset", start))
                 : HistoryEvent.Create(Process, HistoryEventType.Invoke, Function, From, "p", Value);
             if (To is not { } to) { yield break; }
             yield return Heard is { } heard
-                ? HistoryEvent.Create(Process, HistoryEventType.Ok, Function, to, "p", more: (heard.Name, heard.Value))
+                ? HistoryEvent.Create(
+                    Process, HistoryEventType.Ok, Function, to, "p", extraFields: (heard.Name, heard.Value))
                 : Records is null ? HistoryEvent.Create(Process, HistoryEventType.Ok, Function, to, "p")
-                : HistoryEvent.Create(Process, HistoryEventType.Ok, Function, to, "p", more: ("records", new JsonArray([.. Records.Select(r => new JsonArray(r.Offset, r.Value))])));
+                : HistoryEvent.Create(Process, HistoryEventType.Ok, Function, to, "p", extraFields: ("records", new JsonArray([.. Records.Select(r => new JsonArray(r.Offset, r.Value))])));
         }
     }
 }

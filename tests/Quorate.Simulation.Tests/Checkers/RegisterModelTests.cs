@@ -145,7 +145,7 @@ public sealed class RegisterModelTests
         Verdict verdict = Check(steps);
         Assert.True(verdict.IsLegal, verdict.Explanation);
         Assert.Equal((100_000, 100), (verdict.Operations, verdict.Keys));
-        Assert.True(verdict.Unknown > 100, $"only {verdict.Unknown} unknown");
+        Assert.True(verdict.UnknownCount > 100, $"only {verdict.UnknownCount} unknown");
     }
 
     [Fact]
@@ -161,7 +161,7 @@ public sealed class RegisterModelTests
         Verdict verdict = Models.Register.Check(RegisterStep.HistoryOf(steps), new() { MaxStates = 20_000 });
         Assert.Equal(VerdictKind.Undecided, verdict.Kind);
         Assert.StartsWith("undecided: ", verdict.Summary, StringComparison.Ordinal);
-        Assert.Throws<CheckFailedException>(verdict.MustBeLegal);
+        Assert.Throws<CheckFailedException>(verdict.ThrowIfNotLegal);
     }
 
     // Goal: a newcomer can read the diagram. This is what it looks like; change it on purpose only.

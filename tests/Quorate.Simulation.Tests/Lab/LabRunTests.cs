@@ -37,13 +37,13 @@ public sealed class LabRunTests
         (bool IsViolated, string Sentence) Play(LabSettings settings)
         {
             using var run = new LabRun(settings, static () => []);
-            run.RunTo(LoadPlan.KeyMicros - 100_000); // Just before the clients turn to other keys: no later write hides what is lost.
-            run.Verdict.Judge();
+            run.RunTo(LoadPlan.KeySetMicros - 100_000); // Just before the clients turn to other keys: no later write hides what is lost.
+            run.Verdict.Check();
             Assert.False(run.IsViolated, $"seed {settings.Seed}: before anything was done: {run.Sentence}");
             run.Do(Break);
             run.RunTo(16_000_000);
             run.ReadAllAgain(20_000_000);
-            run.Verdict.Judge();
+            run.Verdict.Check();
             return (run.IsViolated, run.Sentence);
         }
 

@@ -43,7 +43,7 @@ internal sealed class LoadOnMemory
     /// <summary>Eventual reads see the store as it was so long ago.</summary>
     public long Lag { get; init; }
 
-    public LiveVerdict Verdict { get; } = new(static () => [new("n1 is cut off from the others", From: 0)]);
+    public LiveChecker Verdict { get; } = new(static () => [new("n1 is cut off from the others", From: 0)]);
 
     public long Now { get; private set; }
 
@@ -57,7 +57,7 @@ internal sealed class LoadOnMemory
     {
         long end = seconds * Second;
         for (int client = 0; client < Settings.Clients; client++) { Ask(client, end); }
-        for (long at = Second; at <= end + 9 * Second; at += Second) { At(at, Verdict.Judge); }
+        for (long at = Second; at <= end + 9 * Second; at += Second) { At(at, Verdict.Check); }
         At(end + 4 * Second, () =>
         {
             if (_flaw == StoreFlaw.LosesLastWrites)
@@ -65,7 +65,7 @@ internal sealed class LoadOnMemory
                 foreach (List<(long, int, long)> versions in _store.Values.Where(static versions => versions.Count > 1)) { versions.RemoveAt(versions.Count - 1); }
             }
 
-            _plan.ReadAgain(Verdict.KeysToReadAgain());
+            _plan.QueueFinalReads(Verdict.BeginFinalReads());
             for (int client = 0; client < Settings.Clients; client++) { Ask(client, end); }
         });
         while (_events.TryDequeue(out Action? next, out (long At, int) time))
@@ -79,26 +79,26 @@ internal sealed class LoadOnMemory
 
     private void Ask(int client, long end)
     {
-        if (Now >= end && !_plan.HasLastReads) { return; }
-        LoadQuestion question = _plan.Next(client, Settings, Now);
-        LoadOperation operation = Verdict.Asked(question, "n1", Now);
+        if (Now >= end && !_plan.HasFinalReads) { return; }
+        LoadRequest question = _plan.Next(client, Settings, Now);
+        LoadOperation operation = Verdict.RecordRequest(question, "n1", Now);
         long happens = Now + _random.Between(0, 3000);
-        bool isUnanswered = !question.IsLast && _random.Chance(1, 50);
+        bool isUnanswered = !question.IsFinalRead && _random.Chance(1, 50);
         if (isUnanswered) { happens += _random.Between(0, 2 * Second); }
-        var answer = new LoadAnswer(isUnanswered ? LoadOutcome.Unknown : LoadOutcome.Ok);
+        var answer = new LoadResponse(isUnanswered ? LoadOutcome.Unknown : LoadOutcome.Ok);
         At(happens, () =>
         {
             if (!isUnanswered || _random.Chance(1, 2)) { answer = Do(question, answer.Outcome); }
         });
-        At(isUnanswered ? Now + LoadPlan.PatienceMicros : happens + _random.Between(0, 3000), () =>
+        At(isUnanswered ? Now + LoadPlan.TimeoutMicros : happens + _random.Between(0, 3000), () =>
         {
-            Verdict.Ended(operation, isUnanswered ? new(LoadOutcome.Unknown) : answer, Now);
+            Verdict.RecordCompletion(operation, isUnanswered ? new(LoadOutcome.Unknown) : answer, Now);
             if (isUnanswered) { Unanswered++; } else { Answered++; }
-            At(Math.Max(Now, _plan.After(Settings, operation.Invoked)), () => Ask(client, end));
+            At(Math.Max(Now, _plan.NextRequestTime(Settings, operation.Invoked)), () => Ask(client, end));
         });
     }
 
-    private LoadAnswer Do(in LoadQuestion question, LoadOutcome outcome)
+    private LoadResponse Do(in LoadRequest question, LoadOutcome outcome)
     {
         if (!_store.TryGetValue(question.Key, out List<(long At, int Value, long Revision)>? versions)) { _store.Add(question.Key, versions = []); }
         if (question.Kind == LoadKind.Write)

@@ -73,9 +73,9 @@ public sealed class LoopRuleTests
         leader.OnFrame = null;
 
         Assert.False(Appends(frames.Select(static frame => (byte[])[(byte)~frame[0], .. frame[1..]])));
-        follower.Do(_ => core.Publish(core.View with { GivenUp = new([leader.Id], NodeId.None) }));
+        follower.Do(_ => core.Publish(core.View with { LostMembers = new([leader.Id], NodeId.None) }));
         Assert.False(Appends(frames));
-        follower.Do(_ => core.Publish(core.View with { GivenUp = new([], NodeId.None) }));
+        follower.Do(_ => core.Publish(core.View with { LostMembers = new([], NodeId.None) }));
         Assert.True(Appends(frames));
 
         bool Appends(IEnumerable<byte[]> sent)
@@ -97,7 +97,7 @@ public sealed class LoopRuleTests
         var order = new CommandOrder();
         var first = new Request { Shard = A, Command = Put("k", "first"), Order = order };
         var second = new Request { Shard = A, Command = Put("k", "second"), Order = order };
-        node.Loops[0].Do(_ => node.Core!.Control(() =>
+        node.Loops[0].Do(_ => node.Core!.RunInControlTurn(() =>
         {
             node.LoopOf(A).Do(loop => loop.Propose(first));
             node.Core.Propose(second);

@@ -76,7 +76,7 @@ public sealed class SharedLoopTests
         cluster.Sim.Network.Partition(new HashSet<int> { slow.Index });
         for (int i = 0; i < 50; i++) { cluster.Write(A, kind.Idle); }
         cluster.Sim.Network.Heal();
-        Assert.True(slow.Core!.IsUnfinished(A));
+        Assert.True(slow.Core!.HasPartialEntry(A));
         cluster.Until(() => appliedAtSnapshot is not null);
         Assert.InRange(appliedAtSnapshot!.Value, 1, Commands - 1);
 
@@ -176,7 +176,7 @@ public sealed class SharedLoopTests
         SimNode leader = cluster.LeaderOf(A);
         leader.CommandMicros = 1_000;
         SendPuts(leader, A, Commands);
-        cluster.Until(() => leader.Core!.IsUnfinished(A));
+        cluster.Until(() => leader.Core!.HasPartialEntry(A));
 
         var steps = new List<(long At, bool IsFrame)>();
         leader.Loops[0].Do(loop =>
@@ -219,7 +219,7 @@ public sealed class SharedLoopTests
     }
 
     private static bool Has(ReadOnlyMemory<byte> frame, ShardId shard, string message) =>
-        FrameText.Of(frame).Contains($"{shard} {message} ", StringComparison.Ordinal);
+        FrameText.Format(frame).Contains($"{shard} {message} ", StringComparison.Ordinal);
 
     private static ReadOnlyMemory<byte> RedisCommand(params string[] texts)
     {

@@ -41,8 +41,8 @@ internal static partial class PlantedBugs
             "writes.Add(cursor.Key, cursor.Sequence);", "") { Test = RandomWrites },
         new("backup-skips-a-segment-with-a-deleted-range", 0, "FlushJob.Run",
             "_memTable.AddRangesTo(writes);", "") { Test = RandomWrites },
-        new("backup-forgets-a-flush-during-its-comparison", 0, "RangeNotes.Keep",
-            "flushed.Add(_flushed);", "") { Test = RandomWrites },
+        new("backup-forgets-a-flush-during-its-comparison", 0, "RangeNotes.Store",
+            "flushed.Add(_flushedWrites);", "") { Test = RandomWrites },
         new("backup-keeps-compacted-versions", 0, "KvDumpContent.DescribeFilter", "header.Compacted", "0")
         {
             Test = PackTest(

@@ -10,15 +10,15 @@ internal static partial class PlantedBugs
             "_key!.Encrypt(nonces[..FileKey.NonceBytes],",
             "_key!.Encrypt([.. _key.Reference[4..12], .. context[..4]],") { Scenario = "encryption" },
         new("encryption-spares-the-manifest-of-a-snapshot", 0, "StorageEngine.InstallCheckpoint",
-            "ManifestWriter.WriteFirst(files, directory, content.Generation, content.State.ToEdit());",
+            "ManifestWriter.WriteInitial(files, directory, content.Generation, content.State.ToEdit());",
             "using IFile first = files.Open(path, OpenMode.Create);\nfirst.Write(0, manifest);\nfirst.Sync();")
         {
             Scenario = "encryption",
         },
-        new("encryption-wrong-tag-is-a-torn-tail", 0, "SegmentScan.ReadWhole",
+        new("encryption-wrong-tag-is-a-torn-tail", 0, "SegmentScan.ScanValidPrefix",
             "reader.ReadBatch(", "reader.ReadRecords(") { Scenario = "encryption" },
         new("encryption-rotation-drops-a-data-key", 0, "KeysFile.AddKey",
-            "old.Add(added);", "old.IsEmpty ? [added] : old.SetItem(old.Length - 1, added);")
+            "oldKeys.Add(added);", "oldKeys.IsEmpty ? [added] : oldKeys.SetItem(oldKeys.Length - 1, added);")
         {
             Scenario = "encryption",
         },

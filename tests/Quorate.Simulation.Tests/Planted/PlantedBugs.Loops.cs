@@ -7,16 +7,16 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InLoops =>
     [
         new("loops-the-view-is-read-after-the-turn", 0,
-            new Edit("ShardLoop.BeginTurn", "Adopt(_member.View);", ""),
-            new Edit("ShardLoop.Flush", "_isInTurn = false;", "Adopt(_member.View); _isInTurn = false;"))
+            new Edit("ShardLoop.BeginTurn", "UpdateView(_member.View);", ""),
+            new Edit("ShardLoop.Flush", "_isInTurn = false;", "UpdateView(_member.View); _isInTurn = false;"))
         {
             Test = LoopRule(
                 "A_request_that_follows_the_lock_of_the_cluster_sees_the_lock", "no scenario locks the cluster"),
         },
         new("loops-records-take-another-lane-than-their-messages", 0, "Replica.CollectReady",
-            "Log.Open.Then(this,", "_loop.SystemLog.Open.Then(this,") { Scenario = "loops" },
-        new("loops-the-system-loop-makes-the-log-forget", 0, "ReplicaReconciler.ForgetGone",
-            "loop.LogOf(shard).Open;", "node.SystemLoop.SystemLog.Open;")
+            "WalLane.OpenBatch.OnDurable(this,", "_loop.SystemLog.OpenBatch.OnDurable(this,") { Scenario = "loops" },
+        new("loops-the-system-loop-makes-the-log-forget", 0, "ReplicaReconciler.DeleteDiscarded",
+            "loop.LogOf(shard).OpenBatch;", "node.SystemLoop.SystemLog.OpenBatch;")
         {
             Test = LoopRule(
                 "The_log_forgets_a_deleted_replica_after_all_its_records",
@@ -28,15 +28,15 @@ internal static partial class PlantedBugs
                 "A_data_loop_ignores_frames_of_a_fenced_peer_or_an_unknown_directory",
                 "it needs a frame that waits in an inbox while its sender is fenced"),
         },
-        new("loops-a-command-bypasses-the-inbox", 0, "NodeCore.Propose", "loop.Send(() => loop.Propose(request));",
-            "if (ControlTurns.IsAtRest) { loop.Propose(request); } else { loop.Send(() => loop.Propose(request)); }")
+        new("loops-a-command-bypasses-the-inbox", 0, "NodeCore.Propose", "loop.RunOnLoop(() => loop.Propose(request));",
+            "if (ControlTurns.AreDataLoopsPaused) { loop.Propose(request); } else { loop.RunOnLoop(() => loop.Propose(request)); }")
         {
             Test = LoopRule(
                 "Commands_of_a_connection_keep_their_order_across_a_control_turn",
                 "simulated doors send all commands by one path"),
         },
         new("loops-a-pause-skips-a-command", 0, "EntryApplier.TryApply",
-            "(entry.Index, number - 1);", "(entry.Index, number);") { Scenario = "loops" },
+            "(entry.Index, commandNumber - 1);", "(entry.Index, commandNumber);") { Scenario = "loops" },
     ];
 
     private static OtherTest LoopRule(string method, string reason) =>

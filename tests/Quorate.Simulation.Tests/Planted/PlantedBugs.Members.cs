@@ -6,12 +6,12 @@ internal static partial class PlantedBugs
 {
     private static ImmutableArray<PlantedBug> InRecovery =>
     [
-        new("given-up-members-begin-a-second-history", 0, "MemberRecovery.Notify",
-            "node.Peers.SendGivenUp(peer, [.. GivenUp]);", "") { Scenario = "quorum-loss" },
-        new("recovery-drops-the-end-of-the-log", 0, "RaftCore.Force",
+        new("given-up-members-begin-a-second-history", 0, "MemberRecovery.NotifyIfLost",
+            "node.Peers.SendDeclaredLost(peer, [.. LostMembers]);", "") { Scenario = "quorum-loss" },
+        new("recovery-drops-the-end-of-the-log", 0, "RaftCore.ForceMembership",
             "Reset(term);", "Truncate(_commit); Reset(term);") { Scenario = "quorum-loss" },
         new("recovery-keeps-the-worst-replica", 0, "SurvivingShard.SurvivingShard",
-            "Best = _logs.FirstOrDefault();", "_logs = [.. _logs.TakeLast(1)]; Best = _logs.FirstOrDefault();")
+            "MostUpToDate = _withLog.FirstOrDefault();", "_withLog = [.. _withLog.TakeLast(1)]; MostUpToDate = _withLog.FirstOrDefault();")
         {
             Scenario = "quorum-loss",
         },
@@ -19,18 +19,18 @@ internal static partial class PlantedBugs
             "Pairs.Length == 0", "Pairs.Length >= 0") { Scenario = "isolation" },
         new("verdict-ignores-corruption", 0, "SafetyModel.Judge",
             "ReplicaSafety.JudgeDamage(facts, groups, draft);", "") { Scenario = "damage" },
-        new("given-up-members-are-not-called", 0, "SideWatch.Questions",
-            "isPrompted || isGivenUp || mayKnowMore", "isPrompted || mayKnowMore") { Scenario = "standby" },
+        new("given-up-members-are-not-called", 0, "SplitBrainDetector.BuildRequests",
+            "mayBeLost || isLost || mayKnowMore", "mayBeLost || mayKnowMore") { Scenario = "standby" },
         new("standby-decides-before-the-prepare", 0, "StepOrder.IsInTurn",
             "new(one.PreparedIn)", "new(LogIndex.Zero)") { Scenario = "standby" },
         new("standby-settles-before-the-decision", 0, "StepOrder.IsInTurn",
             "IsDecided(one, store, others)", "true") { Scenario = "standby" },
-        new("spread-standby-asks-no-other-member", 0, "StandbyGate.Shows",
-            "return Awaited is null;", "Awaited = null; return true;")
+        new("spread-standby-asks-no-other-member", 0, "StandbyGate.IsSatisfied",
+            "return PendingQuery is null;", "PendingQuery = null; return true;")
         {
             Test = OfTakeover("A_step_on_one_of_three_standby_replicas_is_not_relied_on"),
         },
-        new("spread-standby-relies-on-one-witness", 0, "RegionQuestions.Count",
+        new("spread-standby-relies-on-one-witness", 0, "DependencyQueries.CountConfirmation",
             "sent.Witnesses.Count < needed", "sent.Witnesses.Count < Math.Min(1, needed)")
         {
             Test = OfTakeover("A_step_on_one_of_three_standby_replicas_is_not_relied_on"),
@@ -45,37 +45,37 @@ internal static partial class PlantedBugs
         {
             Test = OfTakeover("A_takeover_without_a_shard_is_refused"),
         },
-        new("promoted-member-forgets-a-new-shard", 0, "StandbyWatch.Record",
-            "Array.ForEach(Shards, node.Reconciler.Note);", "")
+        new("promoted-member-forgets-a-new-shard", 0, "StandbyController.SaveState",
+            "Array.ForEach(Shards, node.Reconciler.ScheduleComparison);", "")
         {
             Test = OfTakeover("A_member_that_is_promoted_while_it_waits_for_a_split_gets_the_new_shard"),
         },
-        new("spread-standby-asks-only-known-survivors", 0, "RegionQuestions.Ask", "? Survivors", "? layout.Members")
+        new("spread-standby-asks-only-known-survivors", 0, "DependencyQueries.SendQuery", "? Survivors", "? layout.Members")
         {
             Test = OfTakeover("A_takeover_ends_although_a_survivor_has_never_heard_of_the_holder_that_it_waits_for"),
         },
-        new("spread-standby-seals-before-all-rest", 0, "StandbyWatch.Seal",
-            " || (IsDistributed && own != quiescentStateHash)", "")
+        new("spread-standby-seals-before-all-rest", 0, "StandbyController.Seal",
+            "|| (IsDistributed && localHash != quiescentStateHash)", "")
         {
             Test = OfTakeover("No_standby_member_seals_while_another_may_have_the_step_that_it_waits_for"),
         },
         new("spread-standby-trusts-a-snapshot", 0, "TakeoverRules.AtomicityRisk",
-            "one.LastUnchecked > checkedThrough", "false")
+            "item.LastUnchecked > checkedThrough", "false")
         {
             Test = OfTakeover("A_takeover_is_refused_if_only_the_snapshot_of_a_moving_replica_has_a_step"),
         },
-        new("spread-standby-verifies-only-its-own-shards", 0, "StandbyWatch.HasCaughtUp",
-            "return _confirmed.Contains(question);", "return true;")
+        new("spread-standby-verifies-only-its-own-shards", 0, "StandbyController.HasCaughtUp",
+            "return _confirmed.Contains(query);", "return true;")
         {
             Test = OfTakeover("A_takeover_is_refused_if_only_the_snapshot_of_a_moving_replica_has_a_step"),
         },
-        new("spread-standby-drops-a-replica-early", 0, "StandbyWatch.StageOf",
-            "CopyStage.Filled", "CopyStage.Current")
+        new("spread-standby-drops-a-replica-early", 0, "StandbyController.StageOf",
+            "StandbyReplicaStage.HasData", "StandbyReplicaStage.CaughtUp")
         {
             Test = OfTakeover("A_standby_replica_stays_until_its_successor_is_current"),
         },
         new("spread-standby-forgets-a-dropped-witness", 0, "TakeoverRules.RiskFromLostReplicas",
-            "&& IsGone(one)", "&& IsGone(one) && replicas < 0")
+            "&& IsGone(replica)", "&& IsGone(replica) && replicas < 0")
         {
             Test = OfTakeover("A_takeover_is_refused_if_a_dropped_standby_replica_was_ahead_of_its_successor"),
         },

@@ -9,12 +9,12 @@ internal static partial class PlantedBugs
         new("promises-before-sync", 1, "RaftCore.SendAfterPersist",
             "private void SendAfterPersist(RaftMessage message) => _messagesAfterPersist.Add(message);",
             "private void SendAfterPersist(RaftMessage message) => _messages.Add(message);") { Scenario = "recovery" },
-        new("leader-counts-itself-before-sync", 1, "RaftCore.HeldBy",
-            "private ulong HeldBy(ReplicaId voter) => Peer(voter)?.Counted.Value ?? 0;",
-            "private ulong HeldBy(ReplicaId voter) => voter == _id ? _log.LastIndex.Value : Peer(voter)?.Counted.Value ?? 0;") { Scenario = "recovery" },
+        new("leader-counts-itself-before-sync", 1, "RaftCore.QuorumMatchOf",
+            "private ulong QuorumMatchOf(ReplicaId voter) => Peer(voter)?.QuorumMatch.Value ?? 0;",
+            "private ulong QuorumMatchOf(ReplicaId voter) => voter == _id ? _log.LastIndex.Value : Peer(voter)?.QuorumMatch.Value ?? 0;") { Scenario = "recovery" },
         new("campaigns-before-its-vote-is-durable", 1,
             new Edit("RaftCore.BecomeCandidate", "_vote = _id;", "_vote = _id; _votes[_id] = true;"),
-            new Edit("RaftCore.AskForVotes", "SendAfterPersist(request);", "Send(request);")) { Scenario = "candidates" },
+            new Edit("RaftCore.RequestVotes", "SendAfterPersist(request);", "Send(request);")) { Scenario = "candidates" },
         new("vote-not-persisted", 3,
             new Edit("RaftCore.CurrentHardState", "private HardState CurrentHardState => new(_term, _vote, _commit);", "private HardState CurrentHardState => new(_term, ReplicaId.None, _commit);"),
             new Edit("RaftCore.IsHardStateDue", "_term != _savedHardState.Term || _vote != _savedHardState.Vote", "_term != _savedHardState.Term")) { Scenario = "elections" },
@@ -29,10 +29,10 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InElections =>
     [
         new("votes-twice", 0, "RaftCore.HandleVoteRequest",
-            "bool free = _vote == request.From || (_vote.IsNone && _leader.IsNone)", "bool free = _leader.IsNone") { Scenario = "elections" },
-        new("half-is-a-majority-of-votes", 0, "Quorum.MajorityVotes", "int needed = (voters.Length / 2) + 1;", "int needed = (voters.Length + 1) / 2;") { Scenario = "members" },
-        new("half-is-a-majority-of-logs", 2, "Quorum.MajorityReached", "return values[(voters.Length - 1) / 2];", "return values[voters.Length / 2];") { Scenario = "members" },
-        new("minority-is-a-majority-of-logs", 2, "Quorum.MajorityReached", "return values[(voters.Length - 1) / 2];", "return values[^1];") { Scenario = "elections" },
+            "bool canVote = _vote == request.From || (_vote.IsNone && _leader.IsNone)", "bool canVote = _leader.IsNone") { Scenario = "elections" },
+        new("half-is-a-majority-of-votes", 0, "Quorum.TallyMajority", "int needed = (voters.Length / 2) + 1;", "int needed = (voters.Length + 1) / 2;") { Scenario = "members" },
+        new("half-is-a-majority-of-logs", 2, "Quorum.MajorityValue", "return values[(voters.Length - 1) / 2];", "return values[voters.Length / 2];") { Scenario = "members" },
+        new("minority-is-a-majority-of-logs", 2, "Quorum.MajorityValue", "return values[(voters.Length - 1) / 2];", "return values[^1];") { Scenario = "elections" },
     ];
 
     private static ImmutableArray<PlantedBug> InRecall =>
@@ -42,18 +42,18 @@ internal static partial class PlantedBugs
             Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.A_vote_that_the_disk_forgot_is_not_given_again", RareInRuns),
         },
         new("elects-who-lacks-what-was-forgotten", 7, "RaftCore.HandleVoteRequest",
-            "IsUpToDate(request.Last) && IsAtLeast(request.Last, _voteFloor)", "IsUpToDate(request.Last)")
+            "IsUpToDate(request.Last) && IsAsUpToDate(request.Last, _voteFloor)", "IsUpToDate(request.Last)")
         {
             Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.Nobody_is_elected_without_what_the_disk_forgot", RareInRuns),
         },
-        new("replica-without-its-log-votes-for-anybody", 7, "RaftCore.BeginRecall", "_voteFloor = promised;", "")
+        new("replica-without-its-log-votes-for-anybody", 7, "RaftCore.BeginRecall", "_voteFloor = permanentFloor;", "")
         {
             Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.Promises_outlive_the_log", RareInRuns),
         },
         new("heartbeat-commits-what-was-forgotten", 0, "RaftCore.HandleHeartbeat",
             "_incarnation != 0 ? _matchedWithLeader : _log.LastIndex", "_log.LastIndex") { Scenario = "old-disks" },
         new("confirms-before-it-has-asked", 7, "RaftCore.AcknowledgeAppend",
-            "SendAfterPersist(new HoldsUncounted(HeaderTo(leader), matched));\nreturn;", "")
+            "SendAfterPersist(new NonQuorumAck(HeaderTo(leader), matched));\nreturn;", "")
         {
             Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.Nothing_is_promised_before_all_have_answered", RareInRuns),
         },
@@ -64,9 +64,9 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InReplication =>
     [
         new("leader-commits-alone", 2, "RaftCore.AdvanceCommit",
-            "new LogIndex(Reached(_indexHeld));", "_log.LastIndex;") { Scenario = "isolation" },
+            "new LogIndex(QuorumValue(_quorumMatchOf));", "_log.LastIndex;") { Scenario = "isolation" },
         new("old-term-committed-by-counting", 4, "RaftCore.AdvanceCommit",
-            "Probes.OldTermCounted.Hit();\nreturn;", "Probes.OldTermCounted.Hit();") { Scenario = "elections" },
+            "Probes.QuorumOnOldTermEntry.Hit();\nreturn;", "Probes.QuorumOnOldTermEntry.Hit();") { Scenario = "elections" },
         new("heartbeat-names-any-commit-index", 0, "RaftCore.SendHeartbeat", "LogIndex.Min(_commit, peer.Match)", "_commit") { Scenario = "isolation" },
         new("append-that-comes-twice-cuts-the-log", 22, "RaftCore.AppendFromLeader",
             "if (_log.Matches(entry.Position)) { continue; }", "") { Scenario = "elections" },
@@ -77,14 +77,14 @@ internal static partial class PlantedBugs
 
     private static ImmutableArray<PlantedBug> InReads =>
     [
-        new("read-without-a-round", 5, "RaftCore.ReadIndex", "_reads.Wait(new WaitingRead(_id, context));", "AnswerRead(new WaitingRead(_id, context), _commit);") { Scenario = "isolation" },
-        new("read-confirmed-by-the-leader-alone", 5, "RaftCore.ConfirmedBy",
+        new("read-without-a-round", 5, "RaftCore.ReadIndex", "_reads.Enqueue(new WaitingRead(_id, context));", "AnswerRead(new WaitingRead(_id, context), _commit);") { Scenario = "isolation" },
+        new("read-confirmed-by-the-leader-alone", 5, "RaftCore.ConfirmedRoundOf",
             "Peer(voter)?.ReadRound ?? 0", "_reads.LastRound") { Scenario = "isolation" },
     ];
 
     private static ImmutableArray<PlantedBug> InMembership =>
     [
-        new("two-membership-changes-at-once", 0, "RaftCore.MayChangeMembership",
+        new("two-membership-changes-at-once", 0, "RaftCore.IsMembershipChangeSafe",
             "_applied >= _pendingMembership && HasCommittedInTerm", "HasCommittedInTerm") { Scenario = "members" },
         new("leadership-goes-to-a-follower-that-lags", 0, "RaftCore.FinishTransferIfCaughtUp",
             "if (peer.Id == _transferee && peer.Match == _log.LastIndex)", "if (peer.Id == _transferee)")
@@ -93,7 +93,7 @@ internal static partial class PlantedBugs
                 EngineTests, "Quorate.Engine.Tests.Raft.ThesisTests.S3_10_A_follower_that_lags_is_brought_up_to_date_first",
                 "votes still go to up-to-date logs only, so all that is lost is some time"),
         },
-        new("membership-change-before-a-commit-in-the-term", 0, "RaftCore.MayChangeMembership",
+        new("membership-change-before-a-commit-in-the-term", 0, "RaftCore.IsMembershipChangeSafe",
             "_applied >= _pendingMembership && HasCommittedInTerm", "_applied >= _pendingMembership")
         {
             Test = new(

@@ -11,7 +11,7 @@ internal static partial class PlantedBugs
         new("retries-are-not-recognized", 11, "EntryApplier.TryApply",
             "if (applied.Contains(session, sequence))\n{\nProbes.Retried.Hit();", "if (session == 0)\n{\nProbes.Retried.Hit();") { Scenario = "isolation" },
         new("applied-commands-not-read-at-start", 11, "Replica.Replica", "ReadAppliedRecords();\n_raft = new(", "_raft = new(") { Scenario = "recovery" },
-        new("applied-commands-not-read-at-snapshot", 11, "Replica.UseSnapshot",
+        new("applied-commands-not-read-at-snapshot", 11, "Replica.InstallReceivedSnapshot",
             "ReadAppliedRecords();\nbatch.AddReset", "batch.AddReset") { Scenario = "snapshots" },
         new("applied-commands-not-in-the-store", 11, "AppliedCommands.EndRecord",
             "engine.Put(HostRecords.AppliedKey(index, key), _record.Written);", "HostRecords.AppliedKey(index, key);") { Scenario = "snapshots" },
@@ -21,8 +21,8 @@ internal static partial class PlantedBugs
         new("answers-a-command-of-another-node", 0, "ProposalQueue.Find",
             "(session == _loop.Session ? _pending.Find(sequence) : null) ??", "_pending.Find(sequence) ??") { Scenario = "isolation" },
         new("reply-before-the-view", 0, "Replica.Publish",
-            "_machine.Finish(_engine);\n_engine.Publish(position);",
-            "_replies.Send();\n_machine.Finish(_engine);\n_engine.Publish(position);") { Scenario = "isolation" },
+            "_machine.FlushBufferedWrites(_engine);\n_engine.Publish(position);",
+            "_replies.Send();\n_machine.FlushBufferedWrites(_engine);\n_engine.Publish(position);") { Scenario = "isolation" },
     ];
 
     private static ImmutableArray<PlantedBug> InReplicaReads =>
@@ -40,31 +40,31 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InSnapshots =>
     [
         new("payload-overwritten-while-the-log-has-it", 0, "LogRetention.Trim",
-            "Payloads.Forget(compactTo);", "Payloads.Forget(raft.LastIndex);") { Scenario = "recovery" },
-        new("log-released-up-to-applied", 0, "Replica.Flushed", "Log.Open.Records.AddRelease(Shard, _engine.Flushed);", "Log.Open.Records.AddRelease(Shard, _engine.Applied);") { Scenario = "recovery" },
-        new("log-not-reset-at-snapshot", 12, "Replica.UseSnapshot", "batch.AddReset(Shard, snapshot.Position);", "") { Scenario = "snapshots" },
-        new("snapshot-told-before-it-is-whole", 0, "SnapshotReceiver.WorkNext",
-            "else if (_written == _total && !IsFinishing)", "else if (_written >= _total / 2 && !IsFinishing)") { Scenario = "snapshots" },
+            "Payloads.FreeThrough(compactTo);", "Payloads.FreeThrough(raft.LastIndex);") { Scenario = "recovery" },
+        new("log-released-up-to-applied", 0, "Replica.OnFlushed", "WalLane.OpenBatch.Records.AddRelease(Shard, _engine.Flushed);", "WalLane.OpenBatch.Records.AddRelease(Shard, _engine.Applied);") { Scenario = "recovery" },
+        new("log-not-reset-at-snapshot", 12, "Replica.InstallReceivedSnapshot", "batch.AddReset(Shard, snapshot.Position);", "") { Scenario = "snapshots" },
+        new("snapshot-told-before-it-is-whole", 0, "SnapshotReceiver.StartNextJob",
+            "else if (_written == _totalBytes && !IsFinishing)", "else if (_written >= _totalBytes / 2 && !IsFinishing)") { Scenario = "snapshots" },
         new("node-with-an-old-disk-asks-nobody", 7, "Replica.Replica",
-            "Incarnation = life", "Incarnation = 0") { Scenario = "old-disks" },
+            "Incarnation = incarnation", "Incarnation = 0") { Scenario = "old-disks" },
         new("damaged-files-are-not-set-aside", 0, "ReplicaQuarantine.Open",
-            "ReplicaStore.Quarantine(loop.Files, replica.Directory, Mark.Through);", "") { Scenario = "damage" },
-        new("a-minority-is-trusted", 0, "ReplicaCheck.Judge",
-            "foreach (StateReport report in check.Wrong)", "foreach (StateReport report in check.Reports.Where(report => check.Wrong.Any() && report.Hash == check.Agreed))") { Scenario = "silent" },
-        new("refilled-replica-reuses-sequences", 11, "Replica.Replace",
-            "_proposals.ContinueAfter(damaged._proposals.Numbers);", "") { Scenario = "damage" },
+            "ReplicaStore.Quarantine(loop.Files, replica.Directory, Marker.LastDamagedGeneration);", "") { Scenario = "damage" },
+        new("a-minority-is-trusted", 0, "ReplicaCheck.FindDivergence",
+            "foreach (StateReport report in check.DivergentReports)", "foreach (StateReport report in check.Reports.Where(report => check.DivergentReports.Any() && report.Hash == check.MajorityHash))") { Scenario = "silent" },
+        new("refilled-replica-reuses-sequences", 11, "Replica.InheritCounters",
+            "_proposals.ContinueAfter(damaged._proposals.SequenceSource);", "") { Scenario = "damage" },
         new("follower-sleeps-though-its-leader-is-gone", 0, "ReplicaSleep.WakeIfDue",
-            ": !replica.Peers.HearsNodeOf(raft.Leader);", ": false;")
+            ": !replica.Peers.IsNodeReachable(raft.Leader);", ": false;")
         {
             Test = new(
                 "Quorate.Simulation.Tests", "Quorate.Simulation.Tests.SleepTests.A_dead_node_wakes_only_the_groups_that_it_led",
                 "clients of the sweep's runs keep asking, and that wakes everybody"),
         },
-        new("quiet-replica-delays-a-timer", 0, "ReplicaQuiet.VisitIfNeeded",
-            "if (HasNews)", "if (HasNews && !clock.WantsEntry)") { Scenario = "leases" },
+        new("quiet-replica-delays-a-timer", 0, "ReplicaQuiet.MarkDirtyIfNeeded",
+            "if (HasPendingOutput)", "if (HasPendingOutput && !clock.WantsEntry)") { Scenario = "leases" },
         new("quiet-replica-misses-a-deadline", 0, "ReplicaQuiet.BeginUnlessDue",
             "!upkeep.IsDueWithin(interval)", "true") { Scenario = "sleep" },
-        new("node-that-lost-its-disk-votes", 7, "PeerDirectories.IsSame", "return known == directory;", "return known != 0;")
+        new("node-that-lost-its-disk-votes", 7, "PeerDirectories.VerifyOrRecord", "return known == directory;", "return known != 0;")
         {
             Test = new(
                 "Quorate.Simulation.Tests", "Quorate.Simulation.Tests.ClusterTests.A_node_that_lost_its_disk_has_no_vote",

@@ -8,10 +8,10 @@ internal static partial class PlantedBugs
     [
         new("a-routed-write-is-sent-again", 0, "HolderSearch.RunAsync",
             "if (end == SentCallEnd.Broken && !call.MayRepeat) { return end; }", "") { Scenario = "routing" },
-        new("a-command-goes-on-under-a-new-identity", 0, "ProposalQueue.NamedCommand",
-            "NamedCommand(ProposeRequest request) => request.Identity is { } known", "NamedCommand(ProposeRequest request) => request.Identity is { Session: 0 } known") { Scenario = "moves" },
-        new("a-command-goes-on-under-the-session-of-the-next-node", 0, "ProposalQueue.NamedCommand",
-            "new(known.Session, known.Sequence, known.First, request.Command)", "new(_loop.Session, known.Sequence, known.First, request.Command)") { Scenario = "moves" },
+        new("a-command-goes-on-under-a-new-identity", 0, "ProposalQueue.ToQueuedCommand",
+            "ToQueuedCommand(ProposeRequest request) => request.Identity is { } original", "ToQueuedCommand(ProposeRequest request) => request.Identity is { Session: 0 } original") { Scenario = "moves" },
+        new("a-command-goes-on-under-the-session-of-the-next-node", 0, "ProposalQueue.ToQueuedCommand",
+            "new(original.Session, original.Sequence, original.First, request.Command)", "new(_loop.Session, original.Sequence, original.First, request.Command)") { Scenario = "moves" },
         new("a-command-that-went-on-is-refused-though-it-may-have-happened", 0, "TravellingCommand.EndAsync",
             "_answer.Outcome == RequestOutcome.Done || !_mayHaveHappened ? _answer : new(RequestOutcome.Unknown, default)", "_answer")
         {

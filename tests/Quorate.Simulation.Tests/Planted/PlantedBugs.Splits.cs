@@ -7,28 +7,25 @@ internal static partial class PlantedBugs
     private static ImmutableArray<PlantedBug> InSplits =>
     [
         new("a-new-group-begins-without-the-last-writes", 17, "ReplicaSplits.HasFlushedRowsOf",
-            "Engine.Flushed.Index >= split.At.Index", "Engine.Flushed.Index > LogIndex.Zero") { Scenario = "splits" },
+            "Engine.Flushed.Index >= split.Position.Index", "Engine.Flushed.Index > LogIndex.Zero") { Scenario = "splits" },
         new("a-group-goes-on-with-slots-it-gave-away", 0, "StateHead.Split",
             "new StateHead(this, Slots with { Last = SplitAt - 1 });", "new StateHead(this, Slots);") { Scenario = "splits" },
         new("a-new-group-has-the-clock-of-its-node", 0, "SplitChildState.Write",
-            "AppliedRecord.OfClock(split.Clock, split.Stamp)", "AppliedRecord.OfClock(split.Clock + (long)config.Node.Value, split.Stamp)") { Scenario = "splits" },
+            "AppliedRecord.EncodeEmpty(split.Clock, split.Stamp)", "AppliedRecord.EncodeEmpty(split.Clock + (long)config.Node.Value, split.Stamp)") { Scenario = "splits" },
         new("a-group-forgets-at-once-what-it-gave-away", 0, "ReplicaSplits.Advance",
-            "if (wanted.Stage >= SplitStage.Held)", "if (_last.IsOpen)") { Scenario = "splits" },
+            "if (requested.Stage >= SplitStage.Held)", "if (_lastDecision.RetainsChildRows)") { Scenario = "splits" },
         new("a-group-forgets-what-it-gave-away-once-a-majority-has-it", 0, "ReplicaPeers.AllVotersHaveState",
             "status.Followers.All(follower => !status.Membership.IsVoter(follower.Id) || follower.Match > LogIndex.Zero);",
             "2 * (1 + status.Followers.Count(follower => status.Membership.IsVoter(follower.Id) && follower.Match > LogIndex.Zero)) > status.Membership.Voters.Length;") { Scenario = "splits" },
         new("a-new-leader-chooses-another-border", 0, "ReplicaSplits.Advance",
-            "(wanted.Child.Shard, wanted.Child.Slots.First);",
-            "(wanted.Child.Shard, wanted.Child.Slots.First + (replica.Term.Value > 1 ? 1 : 0));")
+            "(requested.Child.Shard, requested.Child.Slots.First);",
+            "(requested.Child.Shard, requested.Child.Slots.First + (replica.Term.Value > 1 ? 1 : 0));")
         { Scenario = "splits" },
         new("a-new-group-is-made-anew-where-it-has-left", 0,
         [
-            new("ReplicaReconciler.Compare", "if (node.Map.ReplicaOn(node.Config.Node, shard) is { IsNone: false } self) { Want(shard, self); }",
-                """
-                if (node.Map.ReplicaOn(node.Config.Node, shard) is { IsNone: false } self) { Want(shard, self); }
-                else if (Find(shard)?.SplitInto(shard)?.Voters.FirstOrDefault(voter => voter.Node == node.Config.Node).Replica is { IsNone: false } first) { Want(shard, first); }
-                """),
-            new("ReplicaReconciler.WorkNext", "if (Find(shard) is { } keyspace && IsWanted(shard, self))", "if (Find(shard) is { } keyspace && (IsWanted(shard, self) || SplitFor(shard, self) is not null))"),
+            new("ReplicaReconciler.Compare", "if (node.Map.ReplicaToCreateOn(node.Config.Node, shard) is { IsNone: false } self)\n{\nScheduleCreation(shard, self);\n}",
+                "if (node.Map.ReplicaToCreateOn(node.Config.Node, shard) is { IsNone: false } self) { ScheduleCreation(shard, self); }\nelse if (KeyspaceOf(shard)?.SplitThatCreated(shard)?.Voters.FirstOrDefault(voter => voter.Node == node.Config.Node).Replica is { IsNone: false } first) { ScheduleCreation(shard, first); }"),
+            new("ReplicaReconciler.StartPendingJobs", "if (KeyspaceOf(shard) is { } keyspace && IsWanted(shard, self))", "if (KeyspaceOf(shard) is { } keyspace && (IsWanted(shard, self) || SplitFor(shard, self) is not null))"),
         ]) { Scenario = "splits" },
 
         // The new group has no records of what the old one has applied, so only what that has refused may be asked of it.
@@ -45,12 +42,9 @@ internal static partial class PlantedBugs
             """) { Scenario = "splits" },
         new("growth-gives-all-data-to-all-members", 0, "PlacementBook.Follow",
             "bool isPlaced = Table.Find(shard) is not null;",
-            """
-            if (after.Find(shard) is { WantedShards: > 0 } growing) { PlaceEverywhere(growing.Shard, store); }
-            bool isPlaced = Table.Find(shard) is not null;
-            """) { Test = Growth("No_member_receives_all_data_of_a_converted_keyspace") },
+            "if (after.Find(shard) is { TargetShardCount: > 0 } growing) { PlaceEverywhere(growing.Shard, store); }\nbool isPlaced = Table.Find(shard) is not null;") { Test = Growth("No_member_receives_all_data_of_a_converted_keyspace") },
         new("growth-leaves-the-first-shard-on-few-members", 0, "GrowthReconciler.NeedsAllMembers",
-            "{ Copies: > 0 }", "{ Copies: > 7 }")
+            "{ ReplicationFactor: > 0 }", "{ ReplicationFactor: > 7 }")
         { Test = Growth("No_member_receives_all_data_of_a_converted_keyspace") },
         new("growth-ignores-the-quota", 0, "GrowthRules.IsNearQuota",
             "keyspace.QuotaBytes > 0", "keyspace.QuotaBytes < 0")
@@ -63,7 +57,7 @@ internal static partial class PlantedBugs
             " or { HasOneShard: true }", "")
         { Test = Growth("A_takeover_keeps_all_keys_at_every_step_of_a_missed_conversion") },
         new("spread-standby-ends-a-split-without-the-new-shard", 0, "StandbyGate.LacksDataOf",
-            "_remote.Covers(child) && !Shows(child, new(LogIndex.Zero))", "false")
+            "_remote.IsRemote(child) && !IsSatisfied(child, new(LogIndex.Zero))", "false")
         { Test = Growth("No_standby_member_ends_a_split_before_the_holder_of_the_new_shard_has_data") },
         new("conversion-commits-a-transaction-id-twice", 0, "TransactionDriver.RunAttemptsAsync",
             "isConverted && outcome.Status == TransactionStatus.Displaced", "isConverted") { Test = ConvertedIds },

@@ -24,7 +24,7 @@ public sealed class FirstElectionTests
         // Slow jobs make the members create their replicas at different times.
         using var cluster = SimCluster.Start(seed, Options with { MaxJobMicros = 300_000 });
         cluster.RunUntil(static c => c.LeaderOf(ShardId.First) is not null, Soon);
-        cluster.RunUntil(static c => c.Nodes.All(static node => node.Core!.Map.Keeper == ShardId.Cluster), 2 * Soon);
+        cluster.RunUntil(static c => c.Nodes.All(static node => node.Core!.Map.MapShard == ShardId.Cluster), 2 * Soon);
         SimNode keeper = cluster.LeaderOf(ShardId.Cluster)!;
         for (int i = 0; i < 6; i++)
         {

@@ -50,7 +50,7 @@ internal sealed class SimStartingMember(SimCluster cluster, SimNode node, Prng r
 
     public KeyspaceList Keyspaces => Core.Keyspaces;
 
-    public ShardId ClusterShard => Core.Map.Keeper;
+    public ShardId ClusterShard => Core.Map.MapShard;
 
     public int Level => Core.Level;
 
@@ -124,13 +124,13 @@ internal sealed class SimStartingMember(SimCluster cluster, SimNode node, Prng r
     public bool IsConnectedTo(NodeId member) =>
         member == Node || cluster.Network.IsConnected(node.Index, (int)member.Value - 1);
 
-    public bool Shows(ShardId shard) => Core.Shows(shard);
+    public bool CanServe(ShardId shard) => Core.CanServe(shard);
 
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => Core.Map.HoldersOf(shard);
+    public IReadOnlyList<NodeId> NodesHosting(ShardId shard) => Core.Map.NodesHosting(shard);
 
-    public bool IsAssigned(ShardId shard) => Core.Map.Wants(Node, shard);
+    public bool IsAssigned(ShardId shard) => Core.Map.ShouldHost(Node, shard);
 
-    public ValueTask<PlacementReport?> PlacementsAsync() => new(Core.Placements());
+    public ValueTask<PlacementReport?> PlacementsAsync() => new(Core.GetPlacementReport());
 
     public ShardStatus? StatusOf(ShardId shard) => Core.StatusOf(shard);
 
@@ -157,9 +157,10 @@ internal sealed class SimStartingMember(SimCluster cluster, SimNode node, Prng r
 
     public void Reclaim(ShardId shard) => _door.Reclaim(shard);
 
-    public void Damaged(ShardId shard, CorruptFileException damage) => _door.Damaged(shard, damage);
+    public void ReportCorruption(ShardId shard, CorruptFileException damage) => _door.ReportCorruption(shard, damage);
 
-    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => _door.HandOverAsync(shard, to);
+    public ValueTask<bool> TransferLeadershipAsync(
+        ShardId shard, NodeId to) => _door.TransferLeadershipAsync(shard, to);
 
     private async Task PollLevelsAsync()
     {

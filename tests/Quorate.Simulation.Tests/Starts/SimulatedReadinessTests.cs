@@ -59,8 +59,8 @@ public sealed class SimulatedReadinessTests
             IsConfirmed = true,
             Level = FeatureLevel.Newest,
             Keyspaces = new(new ShardId(3), [new Keyspace("a", new(2), Machine: 1, [], QuotaBytes: 0)]),
-            Holders = 3,
-            ReachableHolders = 2,
+            HostingMembers = 3,
+            ReachableHostingMembers = 2,
             Voters = 2,
             ReachableVoters = reachableVoters,
         };
@@ -80,7 +80,7 @@ public sealed class SimulatedReadinessTests
     {
         var readiness = new Readiness(isJoining, []);
         var facts = new ReadinessFacts { IsLearner = isLearner, IsDiskNearlyFull = isFull };
-        Assert.Equal(Readiness.CatchingUp, readiness.Decide(facts with { Now = 2 * Readiness.Limit }).Objection);
-        Assert.Equal(objection, readiness.Decide(facts with { IsConfirmed = true }).Objection);
+        Assert.Equal(Readiness.CatchingUp, readiness.Decide(facts with { Now = 2 * Readiness.Limit }).NotReadyReason);
+        Assert.Equal(objection, readiness.Decide(facts with { IsConfirmed = true }).NotReadyReason);
     }
 }

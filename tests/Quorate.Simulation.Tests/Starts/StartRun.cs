@@ -75,7 +75,7 @@ internal sealed class StartRun(SimCluster cluster)
         SimStartingMember member = _members[0]!;
         cluster.RunUntil(
             _ => SimStartingMember.Promised.All(kind => member.Keyspaces.Find(kind.Name) is not null)
-                && cluster.Nodes[0].Core!.Placements() is not null,
+                && cluster.Nodes[0].Core!.GetPlacementReport() is not null,
             Bound);
         Command(new KvCommand.KeyspaceCreate(SimStartingMember.Sharded, 0)
         {
@@ -125,13 +125,13 @@ internal sealed class StartRun(SimCluster cluster)
     // While the map lags behind a shard's membership, a member cannot know that the shard needs the absent one.
     private static bool IsMapCurrent(SimNode node) => node.Core is not { } core || core.Keyspaces.Shards.All(shard =>
         core.StatusOf(shard) is not { } status
-        || status.Members.Select(static member => member.Node).ToHashSet().SetEquals(core.Map.HoldersOf(shard)));
+        || status.Members.Select(static member => member.Node).ToHashSet().SetEquals(core.Map.NodesHosting(shard)));
 
     private static string Shards(SimNode node) => node.Core is not { } core ? "" : string.Join(
         '\n',
         core.Keyspaces.Shards.Select(shard =>
-            $"{shard}: holders {string.Join(',', core.Map.HoldersOf(shard))}; wanted here: "
-            + $"{core.Map.Wants(node.Id, shard)}; leader {core.StatusOf(shard)?.LeaderNode}; members "
+            $"{shard}: holders {string.Join(',', core.Map.NodesHosting(shard))}; wanted here: "
+            + $"{core.Map.ShouldHost(node.Id, shard)}; leader {core.StatusOf(shard)?.LeaderNode}; members "
             + string.Join(',', core.StatusOf(shard)?.Members.Select(static member => member.Node) ?? [])));
 
     // A start is calm if all members are up and no fault follows.
@@ -185,8 +185,8 @@ internal sealed class StartRun(SimCluster cluster)
 
         foreach (ShardId shard in keyspace.Shards)
         {
-            if (node.Core!.Map.Placements?.Find(shard) is { Copies: > 0 }) { continue; }
-            Demand(member, member.Shows(shard), $"it lacks {shard} of {keyspace.Name}, which all members hold");
+            if (node.Core!.Map.Placements?.Find(shard) is { ReplicationFactor: > 0 }) { continue; }
+            Demand(member, member.CanServe(shard), $"it lacks {shard} of {keyspace.Name}, which all members hold");
             if (shard != keyspace.Shard) { continue; }
             using IReadView view = node.Core.OpenLocalView(keyspace.Shard)!;
             Demand(member, member.IsAdvertised(0, keyspace, view), $"{keyspace.Name} does not have its address");
@@ -202,7 +202,7 @@ internal sealed class StartRun(SimCluster cluster)
     // A door serves a shard from the member's own replica, or else forwards the request to a holder.
     private async Task<bool> AnswersAsync(SimStartingMember member, ShardId shard)
     {
-        foreach (NodeId holder in member.HoldersOf(shard).Where(member.IsConnectedTo).Prepend(member.Node).ToArray())
+        foreach (NodeId holder in member.NodesHosting(shard).Where(member.IsConnectedTo).Prepend(member.Node).ToArray())
         {
             SimStartingMember asked = _members[(int)holder.Value - 1]!;
             using IReadView? view = (await asked.ReadAsync(shard, ReadLevel.Linearizable)).View;

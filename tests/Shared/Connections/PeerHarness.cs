@@ -49,11 +49,11 @@ internal sealed class PeerEnd : IPeerReceiver, IDisposable
 
     public ConcurrentQueue<NodeId> Losses { get; } = new();
 
-    public int Port => Network.Local.Port;
+    public int Port => Network.LocalEndPoint.Port;
 
     public void Knows(PeerEnd other)
     {
-        IPAddress address = other.Network.Local.Address;
+        IPAddress address = other.Network.LocalEndPoint.Address;
         Network.SetPeer(new PeerAddress(other.Node, address.Equals(IPAddress.Loopback) ? "localhost" : address.ToString(), other.Port));
     }
 
@@ -131,7 +131,7 @@ internal sealed class RawPeer : IDisposable
     {
         var frame = new ByteWriter();
         LinkFrame.Append(frame, kind, payload);
-        LinkFrame.Seal(frame);
+        LinkFrame.WriteChecksums(frame);
         return frame.ToArray();
     }
 

@@ -31,7 +31,7 @@ internal sealed class FakeNode : INodeClient
     {
         _kind = kind ?? Catalog.KeyValue;
         _machine = _kind.Create(shared: new() { Catalog = TestKinds.Catalog });
-        _machine.Hold(slots);
+        _machine.SetInitialSlots(slots);
         _store = new CheckedStore(_machine);
         _machine.Open(_store);
         _flushed = _store.Clone();
@@ -49,7 +49,7 @@ internal sealed class FakeNode : INodeClient
     public INodeVolumes Volumes => Storage ?? throw new NotSupportedException("This node has no volume.");
 
     /// <summary>The voters that its machine sees in commands.</summary>
-    public ImmutableArray<ReplicaPlace> Voters { get; init; } = [];
+    public ImmutableArray<ReplicaLocation> Voters { get; init; } = [];
 
     /// <summary>What writes and reads come to; Done does them.</summary>
     public RequestOutcome Outcome { get; set; } = RequestOutcome.Done;
@@ -73,7 +73,7 @@ internal sealed class FakeNode : INodeClient
     public bool IsAbsent { get; set; }
 
     /// <summary>The ways to other members.</summary>
-    public ICallConnections? Calls { get; init; }
+    public ICallConnections? CallConnections { get; init; }
 
     /// <inheritdoc/>
     public IShardCalls? ShardCalls { get; set; }
@@ -98,7 +98,7 @@ internal sealed class FakeNode : INodeClient
     /// <summary>The members that this node has no connection to.</summary>
     public ImmutableArray<NodeId> Disconnected { get; set; } = [];
 
-    public ImmutableSortedSet<NodeId> GivenUpMembers { get; set; } = [];
+    public ImmutableSortedSet<NodeId> LostMembers { get; set; } = [];
 
     public bool IsConnectedTo(NodeId member) => !Disconnected.Contains(member);
 
@@ -170,18 +170,18 @@ internal sealed class FakeNode : INodeClient
     /// <summary>Replaces the holders that <see cref="Map"/> has.</summary>
     public IReadOnlyList<NodeId>? Holders { get; set; }
 
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) => Holders ?? Map.HoldersOf(shard);
+    public IReadOnlyList<NodeId> NodesHosting(ShardId shard) => Holders ?? Map.NodesHosting(shard);
 
     public PlacementTable? PlacementMap { get; set; }
 
-    public bool IsAssigned(ShardId shard) => Map.Wants(Node, shard);
+    public bool IsAssigned(ShardId shard) => Map.ShouldHost(Node, shard);
 
     /// <summary>Tells where copies are, each time that is asked. Default: nothing is placed.</summary>
     public Func<PlacementReport>? Placements { get; set; }
 
     public ValueTask<PlacementReport?> PlacementsAsync() => new(Placements?.Invoke());
 
-    public void Damaged(ShardId shard, CorruptFileException damage) => Damages.Enqueue(damage);
+    public void ReportCorruption(ShardId shard, CorruptFileException damage) => Damages.Enqueue(damage);
 
     public async ValueTask<ProposeResult> ProposeAsync(
         ShardId shard, ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
@@ -219,7 +219,7 @@ internal sealed class FakeNode : INodeClient
             _machine.Apply(
                 new CommittedCommand(_applied, Stamp, command.Span, Clock, Voters),
                 _store, reply);
-            _machine.Finish(_store);
+            _machine.FlushBufferedWrites(_store);
         }
 
         foreach (Action published in _published.Keys) { published(); }
@@ -263,12 +263,12 @@ internal sealed class FakeNode : INodeClient
         lock (_gate)
         {
             Clock += milliseconds;
-            _machine.NoteTime(Clock, Stamp, FeatureLevel.Newest, _store);
+            _machine.OnEntryTime(Clock, Stamp, FeatureLevel.Newest, _store);
             while (_machine.NextDeadline <= Clock)
             {
                 _applied = _applied.Next;
                 _machine.ApplyTimer(_applied, Clock, FeatureLevel.Newest, _store);
-                _machine.Finish(_store);
+                _machine.FlushBufferedWrites(_store);
             }
         }
 
@@ -282,7 +282,7 @@ internal sealed class FakeNode : INodeClient
         {
             _applied = _applied.Next;
             apply(_machine, new(_applied, Stamp, [], Clock, Voters), _store);
-            _machine.Finish(_store);
+            _machine.FlushBufferedWrites(_store);
         }
 
         foreach (Action published in _published.Keys) { published(); }
@@ -311,7 +311,7 @@ internal sealed class FakeNode : INodeClient
         {
             _applied = _applied.Next;
             apply(_machine, _store);
-            _machine.Finish(_store);
+            _machine.FlushBufferedWrites(_store);
         }
     }
 
@@ -339,7 +339,7 @@ internal sealed class FakeNode : INodeClient
 
     public ImmutableArray<MemberLevel> MemberLevels { get; set; } = [];
 
-    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to)
+    public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to)
     {
         HandedTo = to;
         return new(true);
@@ -349,14 +349,14 @@ internal sealed class FakeNode : INodeClient
     public NodeId HandedTo { get; private set; }
 
     /// <summary>The members, judged by as on a leader; changed by what it allows.</summary>
-    public ImmutableArray<MemberFact> Facts { get; set; }
+    public ImmutableArray<MemberHealth> Facts { get; set; }
 
     /// <summary>How often space was asked back.</summary>
     public int Reclaims { get; private set; }
 
     public void Reclaim(ShardId shard) => Reclaims++;
 
-    public bool Shows(ShardId shard)
+    public bool CanServe(ShardId shard)
     {
         _looked?.Invoke();
         return (shard == Shard && !IsAbsent) || LedgerOf(shard) is not null;
@@ -373,15 +373,15 @@ internal sealed class FakeNode : INodeClient
         Shard, new ReplicaId(1), HasLeader ? Role.Leader : Role.Candidate, new Term(7),
         HasLeader ? new ReplicaId(1) : ReplicaId.None, HasLeader ? OtherLeader ?? Node : NodeId.None,
         Commit: _applied, Applied: _applied, LastIndex: _applied, IsLearner, DiskBytes,
-        Members: [.. MembersNow.Select(member => new ReplicaPlace(new ReplicaId(member.Node == Node ? 1 : member.Node.Value), member.Node))])
+        Members: [.. MembersNow.Select(member => new ReplicaLocation(new ReplicaId(member.Node == Node ? 1 : member.Node.Value), member.Node))])
     {
         Operations = _machine.Operations,
         Revision = _machine.Revision,
         Learners = [.. MembersNow.Where(member => member.IsLearner).Select(member => member.Node)],
     };
 
-    private ImmutableArray<MemberFact> MembersNow =>
-        Facts.IsDefault ? [new MemberFact(Node, IsLearner: false, IsHeard: true, IsInSync: true, IsLeader: true)] : Facts;
+    private ImmutableArray<MemberHealth> MembersNow =>
+        Facts.IsDefault ? [new MemberHealth(Node, IsLearner: false, IsReachable: true, IsInSync: true, IsLeader: true)] : Facts;
 
     private FakeNode? LedgerOf(ShardId shard) => shard == FakeVolumes.Shard ? Storage?.Ledger : null;
 
@@ -389,12 +389,12 @@ internal sealed class FakeNode : INodeClient
     private ReadOnlyMemory<byte> Judged(ReadOnlyMemory<byte> command)
     {
         if (!_machine.ChangesMembers(command.Span)) { return command; }
-        MemberVerdict verdict = _machine.JudgeMembers(command.Span, MembersNow, new NodeId(0xF000 + _applied.Value), _store)!;
+        MemberVerdict verdict = _machine.ValidateMemberChange(command.Span, MembersNow, new NodeId(0xF000 + _applied.Value), _store)!;
         foreach (MemberStep step in verdict.Steps)
         {
             Facts = MembersNow.RemoveAll(member => member.Node == step.Node);
             bool isLearner = step.Kind == MemberStepKind.AddLearner;
-            if (step.Kind != MemberStepKind.Remove) { Facts = Facts.Add(new MemberFact(step.Node, isLearner, IsHeard: true, IsInSync: true, IsLeader: false)); }
+            if (step.Kind != MemberStepKind.Remove) { Facts = Facts.Add(new MemberHealth(step.Node, isLearner, IsReachable: true, IsInSync: true, IsLeader: false)); }
         }
 
         return verdict.Command;

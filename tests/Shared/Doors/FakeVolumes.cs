@@ -11,7 +11,7 @@ internal sealed class FakeVolumes : INodeVolumes, IDisposable
     public static readonly ShardId Shard = new(2);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("quorate-volume-");
-    private readonly ReplicaPlace _place;
+    private readonly ReplicaLocation _place;
 
     public FakeVolumes(MachineKind kind, NodeId member)
     {
@@ -44,7 +44,7 @@ internal sealed class FakeVolumes : INodeVolumes, IDisposable
 
     public ShardPlacements? PlacementsOf(ShardId volume)
     {
-        var voter = new Placement(_place.Replica, _place.Node, ReplicaPart.Voter);
+        var voter = new Placement(_place.Replica, _place.Node, ReplicaRole.Voter);
         return volume == Shard ? new(Shard, [voter], default, [voter], default) : null;
     }
 

@@ -54,7 +54,7 @@ internal sealed class TableHarness
         var reply = new ByteWriter();
         var stamp = HybridTime.FromUnixMilliseconds(Wall);
         Machine.Apply(new(new(++_index), stamp, command, Clock) { Level = Level }, Store, reply);
-        Machine.Finish(Store);
+        Machine.FlushBufferedWrites(Store);
         return reply.ToArray();
     }
 
@@ -107,14 +107,14 @@ internal sealed class TableHarness
     {
         if (!(Machine.NextDeadline <= Clock)) { return false; }
         Machine.ApplyTimer(new(++_index), Clock, Store);
-        Machine.Finish(Store);
+        Machine.FlushBufferedWrites(Store);
         return true;
     }
 
     public void Restart()
     {
         Machine = new();
-        Machine.Hold(_slots);
+        Machine.SetInitialSlots(_slots);
         Machine.Open(Store);
     }
 

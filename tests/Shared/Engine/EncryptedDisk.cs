@@ -14,5 +14,5 @@ internal static class EncryptedDisk
 
     /// <summary>Returns the view. Its keys are stored elsewhere, so the disk has only the test's files.</summary>
     public static IFileSystem Of(SimDisk disk) =>
-        KeysFile.Open(new SimDisk(), Masters(1), new Prng(1).Fill)!.Unlock(disk);
+        KeysFile.Open(new SimDisk(), Masters(1), new Prng(1).Fill)!.WrapFileSystem(disk);
 }

@@ -37,7 +37,7 @@ internal sealed class KeyValueHarness
     public long Clock { get; set; }
 
     /// <summary>The shard's voters, as the next command will carry them.</summary>
-    public ImmutableArray<ReplicaPlace> Voters { get; set; } = [];
+    public ImmutableArray<ReplicaLocation> Voters { get; set; } = [];
 
     /// <summary>What all members can do, as the next command will carry it.</summary>
     public int Level { get; set; } = FeatureLevel.Newest;
@@ -127,7 +127,7 @@ internal sealed class KeyValueHarness
             Machine.Apply(
                 new CommittedCommand(_index, HybridTime.FromUnixMilliseconds(1), payload, Clock, Voters) { Level = Level, IsAwaited = IsAwaited, MaxKeysPerStep = MaxKeysPerStep },
                 Writer, reply);
-            Machine.Finish(Writer);
+            Machine.FlushBufferedWrites(Writer);
             if (!Machine.IsUnfinished) { return reply.ToArray(); }
             AfterStep();
         }
@@ -138,7 +138,7 @@ internal sealed class KeyValueHarness
     {
         _index = _index.Next;
         Machine.ApplyTimer(_index, due, FeatureLevel.Newest, Writer);
-        Machine.Finish(Writer);
+        Machine.FlushBufferedWrites(Writer);
     }
 
     public string Ask(RangeQuery query) => Text(KvQueries.Range(Writer, query));

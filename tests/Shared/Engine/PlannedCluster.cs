@@ -42,7 +42,7 @@ internal sealed class PlannedCluster
     {
         var node = new NodeId((ulong)_members.Count + 1);
         _members.Add(node, new(new(node, zone, weight)));
-        foreach (ShardPlacements shard in Table.All.Where(static shard => shard.Copies == 0).ToArray()) { Move(shard, node, NodeId.None); }
+        foreach (ShardPlacements shard in Table.All.Where(static shard => shard.ReplicationFactor == 0).ToArray()) { Move(shard, node, NodeId.None); }
         return node;
     }
 
@@ -62,7 +62,7 @@ internal sealed class PlannedCluster
 
     public void Return(NodeId node) => _members[node].State = (IsHeard: true, IsLost: false);
 
-    public int ZonesOf(ShardPlacements shard) => PlanDraft.HoldersOf(shard).Select(node => _members[node].Traits.Zone).Distinct().Count();
+    public int ZonesOf(ShardPlacements shard) => PlanDraft.HostsOf(shard).Select(node => _members[node].Traits.Zone).Distinct().Count();
 
     /// <summary>What an operator or the world does to it.</summary>
     public void ChangeAtRandom()
@@ -79,7 +79,7 @@ internal sealed class PlannedCluster
             case 5: _members[some].State = (IsHeard: true, IsLost: false); break;
             default:
                 ShardPlacements shard = shards[_random.Below(shards.Length)];
-                Table = Table.With(shard with { Copies = 1 + (2 * _random.Below(3)) });
+                Table = Table.With(shard with { ReplicationFactor = 1 + (2 * _random.Below(3)) });
                 break;
         }
     }
@@ -95,9 +95,9 @@ internal sealed class PlannedCluster
             {
                 Mode = member.Mode,
                 IsVoter = true,
-                Silence = member.State.IsHeard ? 0 : 60_000,
+                UnreachableMilliseconds = member.State.IsHeard ? 0 : 60_000,
                 IsLost = member.State.IsLost && member.Mode != MemberMode.Maintenance,
-                Load = new(DiskBytes, member.Free, 0, [.. Table.All.Where(shard => shard.On(member.Traits.Node) is not null).Select(shard => new HeldShard(shard.Shard, _sizes[shard.Shard], LeaderOf(shard) == member.Traits.Node))]),
+                Load = new(DiskBytes, member.Free, 0, [.. Table.All.Where(shard => shard.DesiredOn(member.Traits.Node) is not null).Select(shard => new ReplicaLoad(shard.Shard, _sizes[shard.Shard], LeaderOf(shard) == member.Traits.Node))]),
             }),
         ];
 
@@ -117,11 +117,11 @@ internal sealed class PlannedCluster
     {
         if (Plan().IsOutage) { return; }
         Member[] able = [.. _members.Values.Where(static member => member is { Mode: MemberMode.Full, State.IsHeard: true })];
-        foreach (ShardPlacements shard in Table.All.Where(static shard => shard.Copies > 0))
+        foreach (ShardPlacements shard in Table.All.Where(static shard => shard.ReplicationFactor > 0))
         {
-            NodeId[] holders = PlanDraft.HoldersOf(shard);
+            NodeId[] holders = PlanDraft.HostsOf(shard);
             bool hasRoom = able.Any(member => !holders.Contains(member.Traits.Node));
-            Assert.True(holders.Length == shard.Copies || (holders.Length < shard.Copies && !hasRoom), $"{where}: {shard.Shard} has {holders.Length} copies of {shard.Copies}");
+            Assert.True(holders.Length == shard.ReplicationFactor || (holders.Length < shard.ReplicationFactor && !hasRoom), $"{where}: {shard.Shard} has {holders.Length} copies of {shard.ReplicationFactor}");
             Assert.True(!hasRoom || holders.All(holder => _members[holder] is { State.IsLost: false } or { Mode: MemberMode.Maintenance }), $"{where}: {shard.Shard} is on a member that is lost");
             bool hasLabeledRoom = able.Select(static member => member.Traits.Node).Except(holders).Any(HasLabel);
             Assert.True(
@@ -137,27 +137,27 @@ internal sealed class PlannedCluster
     private void Create(ShardId shard, int copies, long bytes)
     {
         _sizes[shard] = bytes;
-        Table = Table.With(new(shard, [], new(_index++), [], LogIndex.Zero) { Copies = copies });
+        Table = Table.With(new(shard, [], new(_index++), [], LogIndex.Zero) { ReplicationFactor = copies });
         foreach (NodeId node in _members.Keys) { Move(Table.Find(shard)!, node, NodeId.None); }
     }
 
     private void Move(ShardPlacements shard, NodeId to, NodeId from)
     {
-        Assert.True(to == NodeId.None || shard.On(to) is null);
-        ImmutableArray<Placement> wanted = [.. shard.Wanted.Where(placement => placement.Node != from)];
+        Assert.True(to == NodeId.None || shard.DesiredOn(to) is null);
+        ImmutableArray<Placement> wanted = [.. shard.Desired.Where(placement => placement.Node != from)];
         if (to != NodeId.None)
         {
-            wanted = wanted.Add(new(Table.Next, to, ReplicaPart.Voter));
+            wanted = wanted.Add(new(Table.Next, to, ReplicaRole.Voter));
             Table = Table.WithNext(new(Table.Next.Value + 1));
         }
 
         Assert.NotEmpty(wanted);
-        Table = Table.With(shard with { Wanted = wanted, Members = wanted, WantedAt = new(_index++) });
+        Table = Table.With(shard with { Desired = wanted, Members = wanted, DesiredAt = new(_index++) });
     }
 
     private NodeId LeaderOf(ShardPlacements shard)
     {
-        NodeId[] holders = PlanDraft.HoldersOf(shard);
+        NodeId[] holders = PlanDraft.HostsOf(shard);
         return _leaders.TryGetValue(shard.Shard, out NodeId leader) && holders.Contains(leader) ? leader : holders[0];
     }
 

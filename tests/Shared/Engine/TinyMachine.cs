@@ -17,7 +17,7 @@ internal sealed class TinyMachine : KindMachine, IStateMachine
         store.Put(command.Payload[..end], command.Payload[(end + 1)..]);
     }
 
-    public void Finish(IStoreWriter store)
+    public void FlushBufferedWrites(IStoreWriter store)
     {
     }
 

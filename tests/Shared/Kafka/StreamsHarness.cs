@@ -48,7 +48,7 @@ internal sealed class StreamsHarness
         write(command);
         var reply = new ByteWriter();
         Machine.Apply(NextEntry(command.Written), Store, reply);
-        Machine.Finish(Store);
+        Machine.FlushBufferedWrites(Store);
         return reply.ToArray();
     }
 
@@ -59,7 +59,7 @@ internal sealed class StreamsHarness
     public void ConvertRows()
     {
         Machine.ConvertRows(NextEntry(), Store);
-        Machine.Finish(Store);
+        Machine.FlushBufferedWrites(Store);
     }
 
     /// <summary>Does what is due, as the host does.</summary>
@@ -72,14 +72,14 @@ internal sealed class StreamsHarness
     public void Step()
     {
         Machine.ApplyTimer(new LogIndex(++_index), Clock, Level, Store);
-        Machine.Finish(Store);
+        Machine.FlushBufferedWrites(Store);
     }
 
     /// <summary>What a replica does that starts anew with this store.</summary>
     public void Restart()
     {
         Machine = new KafkaMachine(rowsPerStep: _rowsPerStep);
-        Machine.Hold(_slots);
+        Machine.SetInitialSlots(_slots);
         Machine.Open(Store);
     }
 

@@ -85,11 +85,13 @@ internal sealed class SpreadNode : INodeClient
 
     public void Reclaim(ShardId shard) => Of(shard).Reclaim(FakeNode.Shard);
 
-    public void Damaged(ShardId shard, CorruptFileException damage) => Of(shard).Damaged(FakeNode.Shard, damage);
+    public void ReportCorruption(
+        ShardId shard, CorruptFileException damage) => Of(shard).ReportCorruption(FakeNode.Shard, damage);
 
     public ShardStatus? StatusOf(ShardId shard) => Of(shard).StatusOf(FakeNode.Shard);
 
-    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => Of(shard).HandOverAsync(FakeNode.Shard, to);
+    public ValueTask<bool> TransferLeadershipAsync(
+        ShardId shard, NodeId to) => Of(shard).TransferLeadershipAsync(FakeNode.Shard, to);
 
     private FakeNode Of(ShardId shard) => _groups[shard.Value - First];
 }

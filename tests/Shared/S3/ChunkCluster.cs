@@ -139,9 +139,9 @@ internal sealed class ChunkCluster : DoorScheduler, IChunkLedger, IDisposable
         var shard = new ShardId(3 + (ulong)Keyspace.Volumes.Length);
         ChunkMember[] voters = [.. Members.Take(isCoded ? Keyspace.Erasure.Fragments : 3)];
         foreach (ChunkMember member in Members) { member.CreateDirectory(shard); }
-        Placements[shard] = [.. voters.Select(static one => new Placement(one.Replica, one.Node, ReplicaPart.Voter))];
+        Placements[shard] = [.. voters.Select(static one => new Placement(one.Replica, one.Node, ReplicaRole.Voter))];
         var volume = new KeyspaceVolume(
-            shard, 6, [.. voters.Select(static one => new ReplicaPlace(one.Replica, one.Node))],
+            shard, 6, [.. voters.Select(static one => new ReplicaLocation(one.Replica, one.Node))],
             isCoded ? Keyspace.Erasure : default);
         Keyspace = Keyspace with { Volumes = Keyspace.Volumes.Add(volume) };
         return RequestOutcome.Done;

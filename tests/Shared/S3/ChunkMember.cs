@@ -67,7 +67,7 @@ internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, 
 
     public Supervisor Supervisor { get; }
 
-    public ImmutableSortedSet<NodeId> GivenUpMembers { get; set; } = [];
+    public ImmutableSortedSet<NodeId> LostMembers { get; set; } = [];
 
     public ClusterId Cluster => default;
 
@@ -114,11 +114,11 @@ internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, 
 
     public ChunkGate? Gate { get; set; }
 
-    public ChunkGate? GateOf(ShardId index) => Gate;
+    public ChunkGate? ChunkGateOf(ShardId index) => Gate;
 
     public bool IsConnectedTo(NodeId member) => !_cluster[(int)member.Value - 1].IsDown;
 
-    public IReadOnlyList<NodeId> HoldersOf(ShardId shard) =>
+    public IReadOnlyList<NodeId> NodesHosting(ShardId shard) =>
         [.. _cluster.Members.SkipLast(_cluster.Standbys).Select(static one => one.Node)];
 
     public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) =>
@@ -147,11 +147,11 @@ internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, 
 
     public void Reclaim(ShardId shard) => throw new NotSupportedException();
 
-    public void Damaged(ShardId shard, CorruptFileException damage) => throw new NotSupportedException();
+    public void ReportCorruption(ShardId shard, CorruptFileException damage) => throw new NotSupportedException();
 
     public ShardStatus? StatusOf(ShardId shard) => null;
 
-    public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
+    public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
 
     public void Dispose()
     {

@@ -61,7 +61,7 @@ internal sealed class IndexHarness
         var reply = new ByteWriter();
         var stamp = HybridTime.FromUnixMilliseconds(Wall);
         Machine.Apply(new(new(++_index), stamp, command, Clock) { Level = Level }, Store, reply);
-        if (finishes) { Machine.Finish(Store); }
+        if (finishes) { Machine.FlushBufferedWrites(Store); }
         return reply.ToArray();
     }
 
@@ -109,7 +109,7 @@ internal sealed class IndexHarness
         {
             Assert.True(steps < 100, "The timers do not end.");
             Machine.ApplyTimer(new(++_index), Clock, Store);
-            Machine.Finish(Store);
+            Machine.FlushBufferedWrites(Store);
         }
 
         return steps;

@@ -29,9 +29,10 @@ internal sealed class LedgerHarness
     public LedgerStatus Apply(ReadOnlyMemory<byte> command)
     {
         var reply = new ByteWriter();
-        ImmutableArray<ReplicaPlace> voters = [.. Voters.Select(static id => new ReplicaPlace(id, new(id.Value)))];
+        ImmutableArray<ReplicaLocation> voters =
+            [.. Voters.Select(static id => new ReplicaLocation(id, new(id.Value)))];
         Machine.Apply(new(new(1), default, command.Span, Clock, voters), Store, reply);
-        Machine.Finish(Store);
+        Machine.FlushBufferedWrites(Store);
         return (LedgerStatus)reply.Written[0];
     }
 

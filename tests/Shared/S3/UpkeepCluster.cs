@@ -100,7 +100,7 @@ internal sealed class UpkeepCluster : IDisposable
         foreach (KeyspaceVolume volume in Chunks.Keyspace.Volumes)
         {
             Chunks.Placements[volume.Shard] = [.. _group.Select(one => new Placement(
-                one.Replica, one.Node, _standbys.Contains(one) ? ReplicaPart.Learner : ReplicaPart.Voter))];
+                one.Replica, one.Node, _standbys.Contains(one) ? ReplicaRole.Learner : ReplicaRole.Voter))];
         }
     }
 
@@ -160,7 +160,7 @@ internal sealed class UpkeepCluster : IDisposable
 
         public TimeSpan? StandbyLag => cluster.StandbyLag;
 
-        public ImmutableSortedSet<NodeId> GivenUpMembers =>
+        public ImmutableSortedSet<NodeId> LostMembers =>
             [.. cluster.Chunks.Members.Except(cluster._group).Select(static one => one.Node)];
 
         public PlacementTable? PlacementMap => cluster._standbys.Length == 0 || cluster.IsMapPromoted
@@ -172,10 +172,10 @@ internal sealed class UpkeepCluster : IDisposable
 
         private ChunkMember Leader => cluster._group[0];
 
-        public ValueTask<ProposeResult?> AskAsync(
+        public ValueTask<ProposeResult?> CallShardAsync(
             ShardRequest question, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
-        public async ValueTask<ProposeResult> AskMemberAsync(
+        public async ValueTask<ProposeResult> CallMemberAsync(
             NodeId member, ShardRequest question, CancellationToken stop)
         {
             ShardAnswer answer =
@@ -220,16 +220,16 @@ internal sealed class UpkeepCluster : IDisposable
         public ShardStatus? StatusOf(ShardId shard) => new(
             shard, member.Replica, member == Leader ? Role.Leader : Role.Follower, default, Leader.Replica,
             Leader.Node, default, cluster._applied, default, cluster._standbys.Contains(member), 0,
-            [.. cluster._group.Select(static one => new ReplicaPlace(one.Replica, one.Node))])
+            [.. cluster._group.Select(static one => new ReplicaLocation(one.Replica, one.Node))])
         {
             Learners = [.. cluster._standbys.Select(static one => one.Node)],
         };
 
         public void Reclaim(ShardId shard) => throw new NotSupportedException();
 
-        public void Damaged(ShardId shard, CorruptFileException damage) => throw new NotSupportedException();
+        public void ReportCorruption(ShardId shard, CorruptFileException damage) => throw new NotSupportedException();
 
-        public ValueTask<bool> HandOverAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
+        public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to) => throw new NotSupportedException();
 
         private bool Wake(ShardId shard)
         {

@@ -18,7 +18,7 @@ internal sealed class HostedServers : IAsyncDisposable
     private readonly List<HostedServer> _servers = [];
 
     /// <summary>Replaces the disk and the clock of the servers that start from now on.</summary>
-    public NodeSurroundings? Machine { get; set; }
+    public NodeEnvironment? Machine { get; set; }
 
     /// <summary>Opens the place of scheduled backups. Default: null, the servers take none.</summary>
     public Func<S3Folder, IBackupStore>? BackupStore { get; set; }
@@ -102,7 +102,7 @@ internal sealed class HostedServer : INodeLog, IAsyncDisposable
     private readonly Task<ExitCode> _running;
 
     public HostedServer(
-        ServerSettings settings, NodeSurroundings? machine = null,
+        ServerSettings settings, NodeEnvironment? machine = null,
         Func<S3Folder, IBackupStore>? backupStore = null) => _running = Task.Run(
         () => ServerHost.RunAsync(settings, this, _stop.Token, new()
         {

@@ -26,7 +26,7 @@ internal sealed class RegisterMachine : IStateMachine
         store.Put(command.Payload[..space], command.Payload[(space + 1)..]);
     }
 
-    public void Finish(IStoreWriter store)
+    public void FlushBufferedWrites(IStoreWriter store)
     {
     }
 
@@ -85,7 +85,7 @@ internal sealed class Nodes : IDisposable
             Bootstrap =
             [
                 new ShardDescriptor(Shard, Machine: 1, [.. Enumerable.Range(1, _count).Select(
-                    static i => new ReplicaPlace(new ReplicaId((ulong)i), new NodeId((ulong)i)))]),
+                    static i => new ReplicaLocation(new ReplicaId((ulong)i), new NodeId((ulong)i)))]),
             ],
             Machines = static (_, id) => id == 1 ? new RegisterMachine() : null,
             Raft = new RaftOptions { HeartbeatTicks = 5, ElectionTicks = _isSteady ? 1000 : 40 },
@@ -94,7 +94,7 @@ internal sealed class Nodes : IDisposable
     };
 
     public NodeRuntime Start(
-        int node, Func<NodeRuntimeOptions, NodeRuntimeOptions>? change = null, NodeSurroundings? surroundings = null)
+        int node, Func<NodeRuntimeOptions, NodeRuntimeOptions>? change = null, NodeEnvironment? surroundings = null)
     {
         NodeRuntimeOptions options = Options(node);
         NodeRuntime started = NodeRuntime.Start(change?.Invoke(options) ?? options, Log, surroundings);
@@ -125,7 +125,7 @@ internal sealed class Nodes : IDisposable
                 if (Running.All(n => n.StatusOf(Shard) is { } status && status.LeaderNode == this[node].Node)) { return true; }
                 Result(this[node].CallAsync(static core =>
                 {
-                    core.GoFirst(Shard);
+                    core.CampaignSoon(Shard);
                     return true;
                 }));
                 RealTime.Pass(100);
@@ -226,7 +226,7 @@ internal sealed class FailingFiles(IFileSystem inner) : IFileSystem
 
         public int Read(long offset, Span<byte> buffer) => inner.Read(offset, buffer);
 
-        public void ForgetCached(long offset, long length) => inner.ForgetCached(offset, length);
+        public void DropPageCache(long offset, long length) => inner.DropPageCache(offset, length);
 
         public void Write(long offset, ReadOnlySpan<byte> bytes) => inner.Write(offset, bytes);
 

@@ -58,7 +58,7 @@ internal sealed class TestAuthority : IDisposable
         KeyFile = KeyFile(name),
         TrustedCaFile = CaFile,
         RequiresClientCertificate = true,
-        NamesUsers = true,
+        UsesCommonNameAsUser = true,
     };
 
     /// <summary>A client that trusts this authority and shows a pair of another, or of this one.</summary>

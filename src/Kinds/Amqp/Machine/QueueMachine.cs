@@ -18,7 +18,7 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     public bool CountsOutages => true;
 
     /// <inheritdoc/>
-    public bool WatchesMembers => true;
+    public bool TracksReachability => true;
 
     /// <inheritdoc/>
     protected override long? OwnDeadline => _state.Sweeps.IsBusy ? 0
@@ -48,7 +48,7 @@ public sealed class QueueMachine : KindMachine, IStateMachine
         command is [(byte)BatchKind.Ordinary, ..] && !BatchRunner.OnlyMovesMessages(command);
 
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> ReachNotice(IEnumerable<NodeId> reachable)
+    public ReadOnlyMemory<byte> EncodeReachability(IEnumerable<NodeId> reachable)
     {
         var batch = new BatchWriter(QueueQueries.DefaultHost, KvCaller.Member);
         batch.SuspendLeases(reachable.Select(static member => member.Value));
@@ -68,21 +68,21 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     }
 
     /// <inheritdoc/>
-    public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store)
+    public void OnEntryTime(long clock, HybridTime stamp, int level, IStoreWriter store)
     {
         _entry = (clock, stamp.UnixMilliseconds, level);
         Outages.NoteLead(_state, store, _entry.Now - clock, level);
     }
 
     /// <inheritdoc/>
-    public void NoteOutage(long clock, long now, long maxMilliseconds, IStoreWriter store) =>
+    public void OnOutage(long clock, long now, long maxMilliseconds, IStoreWriter store) =>
         Outages.Count(_state, store, clock, now, maxMilliseconds);
 
     /// <inheritdoc/>
-    public void Finish(IStoreWriter store) => _state.Finish(store);
+    public void FlushBufferedWrites(IStoreWriter store) => _state.Finish(store);
 
     /// <inheritdoc/>
-    public void Rest() => _state?.Fronts.Clear();
+    public void TrimMemory() => _state?.Fronts.Clear();
 
     /// <inheritdoc/>
     /// <remarks>Neighboring messages share a prefix, so that the filters of a long backlog stay small.</remarks>
@@ -92,7 +92,7 @@ public sealed class QueueMachine : KindMachine, IStateMachine
             : key.Length;
 
     /// <inheritdoc/>
-    public bool IsBulk(ReadOnlySpan<byte> key) => key is [(byte)RowKind.Body, ..];
+    public bool UsesValueFile(ReadOnlySpan<byte> key) => key is [(byte)RowKind.Body, ..];
 
     /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;

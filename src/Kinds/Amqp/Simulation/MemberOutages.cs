@@ -24,7 +24,7 @@ internal sealed record MemberOutages : SimFault
         Every(cluster, random, Interval, end, () =>
         {
             SimNode node = AnyNode(cluster, random);
-            if (cluster.Now < until || node.Core?.Shows(Shard) != true) { return; }
+            if (cluster.Now < until || node.Core?.CanServe(Shard) != true) { return; }
             long longest = (long)For.TotalMicroseconds;
             long span = Math.Min(random.Between(longest / 2, longest), end - cluster.Now);
             until = cluster.Now + span + 1_000_000;

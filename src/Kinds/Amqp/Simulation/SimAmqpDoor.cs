@@ -37,7 +37,7 @@ internal sealed class SimAmqpDoor
     /// <summary>Picks a member that holds the keyspace. Returns null if the client cannot reach it.</summary>
     public SimAmqpServer? FindServer(int client, Prng random)
     {
-        SimAmqpServer[] holders = [.. Servers.Where(one => one.Node.Core?.Shows(Shard) == true)];
+        SimAmqpServer[] holders = [.. Servers.Where(one => one.Node.Core?.CanServe(Shard) == true)];
         SimAmqpServer? server = holders.Length == 0 ? null : holders[random.Below(holders.Length)];
         return server is not null && SimClientLink.CanOpen(Cluster, client, server.Node) ? server : null;
     }
@@ -153,7 +153,7 @@ internal sealed class SimAmqpDoor
     public T Read<T>(Func<IReadView, T> read, T otherwise)
     {
         if (Cluster.LeaderOf(Shard) is not { } leader) { return otherwise; }
-        using (leader.Disk.Aside())
+        using (leader.Disk.SuspendFaults())
         {
             using IReadView? view = leader.Core!.OpenLocalView(Shard);
             return view is null ? otherwise : read(view);

@@ -17,7 +17,7 @@ public sealed partial class TableMachine : ISplitMachine
         field ??= new ItemPartRunner(_state, () => RefusesWrites, bytes => ReplyBytes += bytes);
 
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> RowsOf(int slot) => TableRows.SlotStart(slot);
+    public ReadOnlyMemory<byte> SlotStartKey(int slot) => TableRows.SlotStart(slot);
 
     /// <inheritdoc/>
     public void PrepareSplit(int slot, in CommittedCommand command, IStoreWriter store)
@@ -29,10 +29,10 @@ public sealed partial class TableMachine : ISplitMachine
     public bool IsPreparing(int slot) => true;
 
     /// <inheritdoc/>
-    public bool CanSplit(int slot) => slot > Math.Max(1, _state.Head.Slots.First) && slot <= _state.Head.LastSlot;
+    public bool IsReadyToSplit(int slot) => slot > Math.Max(1, _state.Head.Slots.First) && slot <= _state.Head.LastSlot;
 
     /// <inheritdoc/>
-    public bool MaySplit(IStoreReader store) => true;
+    public bool IsSplittable(IStoreReader store) => true;
 
     /// <inheritdoc/>
     public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store) =>

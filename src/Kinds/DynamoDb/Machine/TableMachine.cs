@@ -16,10 +16,10 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
     public TableMachine() => _state = new(TransactionBook);
 
     /// <inheritdoc/>
-    public bool IsFilled => _state.Sites.Head.IsFilled;
+    public bool IsCaughtUp => _state.Sites.Head.IsFilled;
 
     /// <inheritdoc/>
-    public long Forgotten => _state.Head.Removals;
+    public long GarbageCount => _state.Head.Removals;
 
     /// <inheritdoc/>
     protected override long? OwnDeadline => Earlier(_state.Backfill.Next, _state.Marks.Next);
@@ -31,7 +31,7 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
     protected override DumpContent Dumps => DynamoDbKind.Machine.Dumps;
 
     /// <inheritdoc/>
-    public void Hold(SlotRange slots) => _slots = slots;
+    public void SetInitialSlots(SlotRange slots) => _slots = slots;
 
     /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>
@@ -45,7 +45,7 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
         CommandTable.DecodeItemWrites(command)?.Prefetch(_state, store);
 
     /// <inheritdoc/>
-    public void Finish(IStoreWriter store) => _state.Finish(store);
+    public void FlushBufferedWrites(IStoreWriter store) => _state.Finish(store);
 
     /// <inheritdoc/>
     public int FilterPrefixLength(ReadOnlySpan<byte> key) => key.Length;

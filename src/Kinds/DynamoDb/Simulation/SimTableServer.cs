@@ -103,7 +103,7 @@ internal sealed class SimTableServer : SimDoorServer
     private void KeepOpen()
     {
         if (!IsOpen) { Node.Do(_ => TryOpen()); }
-        bool awaitsFirstSplit = Node.Core?.Keyspaces.Find(_doors.Shard) is { IsSharded: false, WantedShards: > 0 };
+        bool awaitsFirstSplit = Node.Core?.Keyspaces.Find(_doors.Shard) is { IsSharded: false, TargetShardCount: > 0 };
         if (awaitsFirstSplit && !_doors.Cluster.IsHealed && _random.Chance(1, 8))
         {
             HoldMap(_random.Between(0, LongestMapLagMicros));

@@ -210,7 +210,7 @@ internal sealed class KafkaConnection
             if (_isEnding) { return null; }
             if (_reading is null && CanReceive && !HasFrame && _input.TryRead(out ReadResult more))
             {
-                if (!DoorThread.IsLent && _session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); } // Who has sent more already must not hold up a thread of the node that has answered him.
+                if (!DoorThread.AllowsInlineWork && _session.Keyspace.Scheduler.HasThreads) { await default(PoolThread); } // Who has sent more already must not hold up a thread of the node that has answered him.
                 _pipelines |= _begun.Count > 0;
                 Take(more); // If the input has ended, the requests that came before are still served.
             }

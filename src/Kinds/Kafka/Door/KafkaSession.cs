@@ -238,7 +238,7 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
         if (!_shardOrders.TryGetValue(shard, out ProposalOrder? order)) { _shardOrders[shard] = order = new(); }
         if (order.IsBroken) { return (StreamError.NotLeaderOrFollower, null); }
         if (RefusesWrites) { return Ended(order, StreamError.StorageError, null); }
-        if (keyspace.Node.Shows(shard))
+        if (keyspace.Node.CanServe(shard))
         {
             buffers.Order = order;
             ProposeResult result =
@@ -286,7 +286,7 @@ internal sealed class KafkaSession(KafkaKeyspace keyspace, string listener, EndP
         if (error is StreamError.RequestTimedOut or StreamError.NotEnoughReplicas or StreamError.NotLeaderOrFollower
             or StreamError.StorageError)
         {
-            order.Break();
+            order.MarkBroken();
         }
 
         if (error == StreamError.RequestTimedOut) { _hadUnknownOutcome = true; }

@@ -68,7 +68,7 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     }
 
     /// <inheritdoc/>
-    public void Hold(SlotRange slots) => _state.FirstSlots = slots;
+    public void SetInitialSlots(SlotRange slots) => _state.FirstSlots = slots;
 
     /// <inheritdoc/>
     protected override void OpenOwn(IStoreReader store) => _state.Open(store);
@@ -122,7 +122,7 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     }
 
     /// <inheritdoc/>
-    public bool IsInTurn(ReadOnlySpan<byte> command, IOtherShards others) =>
+    public bool AreDependenciesMet(ReadOnlySpan<byte> command, IStandbyShards others) =>
         OrderedCommand.IsInTurn(AfterSender(command), others);
 
     /// <inheritdoc/>
@@ -157,19 +157,19 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     }
 
     /// <inheritdoc/>
-    public void Finish(IStoreWriter store) => _state.Finish(store);
+    public void FlushBufferedWrites(IStoreWriter store) => _state.Finish(store);
 
     /// <inheritdoc/>
     public int FilterPrefixLength(ReadOnlySpan<byte> key) => StreamRows.FilterPrefixLength(key);
 
     /// <inheritdoc/>
-    public bool IsBulk(ReadOnlySpan<byte> key) => StreamRows.IsBatch(key);
+    public bool UsesValueFile(ReadOnlySpan<byte> key) => StreamRows.IsBatch(key);
 
     /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;
 
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> RowsOf(int slot) => StreamRows.Slot(slot);
+    public ReadOnlyMemory<byte> SlotStartKey(int slot) => StreamRows.Slot(slot);
 
     /// <inheritdoc/>
     public void ConvertRows(in CommittedCommand command, IStoreWriter store)
@@ -189,12 +189,12 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     public bool IsPreparing(int slot) => true;
 
     /// <inheritdoc/>
-    public bool CanSplit(int slot) => _state.IsUnsharded
-        ? ConvertedPercent == 100 && slot == SlotRange.LowestSplit
+    public bool IsReadyToSplit(int slot) => _state.IsUnsharded
+        ? ConvertedPercent == 100 && slot == SlotRange.MinSplitSlot
         : slot > _state.Slots.First && slot <= _state.Slots.Last;
 
     /// <inheritdoc/>
-    public bool MaySplit(IStoreReader store) => KafkaKind.Machine.Slots!.MaySplit(store);
+    public bool IsSplittable(IStoreReader store) => KafkaKind.Machine.Slots!.MaySplit(store);
 
     /// <inheritdoc/>
     public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store) =>

@@ -117,7 +117,7 @@ internal sealed class StreamState(AuthBook users, Func<bool> hasLocks, Partition
         HistoryLostAt = store.TryGet(StreamRows.ResyncedAt, out ReadOnlySpan<byte> resynced)
             ? Math.Max(Epoch.Clock, new ByteReader(resynced).VarInt())
             : Epoch.IsFirst ? null : Epoch.Clock;
-        _isEpochDue = !IsPartitionShard && EpochStart.IsDue(Head.TopicEpochs, Epoch.Number);
+        _isEpochDue = !IsPartitionShard && EpochStart.IsNewEpoch(Head.TopicEpochs, Epoch.Number);
         IsHeadChanged = false;
         Access.Forget();
         Topics.Forget();

@@ -65,8 +65,8 @@ internal sealed class SimKafkaServer(SimCluster cluster, SimNode node, ShardId s
     {
         if (TryOpen() is not { } door) { return; }
         Keyspace? map = door.Keyspaces.Find(_keyspace!.Name);
-        doors.IsSharded |= map is { IsSharded: true } or { WantedShards: > 0 };
-        if (map is { IsSharded: false, WantedShards: > 0 } && door.HeldMap is null && !cluster.IsHealed
+        doors.IsSharded |= map is { IsSharded: true } or { TargetShardCount: > 0 };
+        if (map is { IsSharded: false, TargetShardCount: > 0 } && door.HeldMap is null && !cluster.IsHealed
             && random.Chance(1, 8))
         {
             door.HeldMap = door.Keyspaces;

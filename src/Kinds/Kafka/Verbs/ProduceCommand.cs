@@ -131,7 +131,7 @@ internal static class ProduceCommand
     internal static async IAsyncEnumerable<List<byte[]>> ReadLinesAsync(
         Stream source, bool isBinary, [EnumeratorCancellation] CancellationToken stop)
     {
-        await using Stream input = isBinary ? source : new SavedTextStream(source);
+        await using Stream input = isBinary ? source : new TextFileDecodingStream(source);
         byte[] buffer = new byte[FirstBytes];
         int held = 0;
         while (true)

@@ -19,7 +19,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(20);
 
-    private readonly SemaphoreSlim _largeReads = LargeCommandTurn.NewLine();
+    private readonly SemaphoreSlim _largeReads = LargeCommandLock.NewGroupGate();
     private readonly ShardListeners _listeners;
     private readonly Lock _attaching = new();
     private readonly Lock _settingsGate = new();
@@ -233,7 +233,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public Keyspace? Sharded => _sharded;
 
     /// <summary>True while it is getting more shards at an operator's request.</summary>
-    public bool IsGrowing => _known is { WantedShards: > 0 };
+    public bool IsGrowing => _known is { TargetShardCount: > 0 };
 
     /// <summary>The keyspace as drafts see it. Without shards, it has one with only the slot 0.</summary>
     public Keyspace? Drafted =>
@@ -289,7 +289,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public bool LimitsReplies => Node.Level >= FeatureLevel.ReplyLimits;
 
     /// <summary>Creates a claim on the turn for large commands. Only one of a keyspace queues at a time.</summary>
-    public LargeCommandTurn NewLargeTurn() => new() { Line = _largeReads };
+    public LargeCommandLock NewLargeTurn() => new() { GroupGate = _largeReads };
 
     /// <summary>Opens an account for the memory of one answer to another member.</summary>
     public MemoryClient NewMemberClient() => new(this, "a client of another member", static () => { });
@@ -343,7 +343,11 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public async ValueTask<bool> WaitForSplitAsync(Keyspace? believed, int attempt)
     {
         if (!TryFind(out _, out _) || !ReferenceEquals(_sharded, believed)) { return true; }
-        if (believed is null && _known is { Splitting: not null } whole && HasSplit(whole.Shard)) { believed = whole; }
+        if (believed is null && _known is { ActiveSplit: not null } whole && HasSplit(whole.Shard))
+        {
+            believed = whole;
+        }
+
         if (believed?.AfterSplit() is { } split && !ReferenceEquals(split, believed))
         {
             Use(split);
@@ -384,7 +388,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
             Blocked.WakeAll(key => away.Contains(sharded.ShardOf(KeySlot.Of(Encoding.Latin1.GetBytes(key)))));
         }
 
-        if (sharded.Splitting is { } split && Node.HoldersOf(split.Child.Shard).Contains(Node.Node)) { away.Remove(split.Child.Shard); } // It may come and go between two looks.
+        if (sharded.ActiveSplit is { } split && Node.NodesHosting(split.Child.Shard).Contains(Node.Node)) { away.Remove(split.Child.Shard); } // It may come and go between two looks.
         _away = away;
         if (hasLost) { InvalidateAll(); }
     }

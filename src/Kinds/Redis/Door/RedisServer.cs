@@ -179,7 +179,7 @@ internal sealed class RedisServer(RedisServerOptions options)
     // Who waits for others would wait for ever where nothing is applied any more.
     private async Task LetGoAsync()
     {
-        using var timer = new PeriodicTimer(Interval, _options.Node.Time.Upkeep);
+        using var timer = new PeriodicTimer(Interval, _options.Node.Time.Coalescing);
         while (await timer.WaitForNextTickAsync(Stops).ConfigureAwait(false))
         {
             // The leader of a shard relays its messages, even if it has no port for the keyspace.

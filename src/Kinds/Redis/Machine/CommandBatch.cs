@@ -130,13 +130,13 @@ public sealed class CommandBatch
     {
         _watched.Clear();
         _watchedCount = 0;
-        _commands.Clear(maxKept: maxKeptBytes);
+        _commands.Clear(maxRetainedBytes: maxKeptBytes);
         Count = 0;
         (LastSlot, MayCrossSlots, MayDecline) = (null, false, false);
     }
 
     /// <summary>Frees the memory of the commands, which <see cref="Write"/> has copied.</summary>
-    public void ReleaseCommands() => _commands.Clear(maxKept: 64 * 1024);
+    public void ReleaseCommands() => _commands.Clear(maxRetainedBytes: 64 * 1024);
 
     /// <summary>Takes the released commands back from that copy.</summary>
     public void RestoreCommands(ReadOnlySpan<byte> command)

@@ -42,6 +42,6 @@ internal sealed class KeyPrefetcher(KeyCache cache)
         StoreRows.Key(_row, head.StoredSlotOf(key, database, hash), head[database].Number, hash, key);
         bool needsValue = spec.Name is not ("set" or "mset" or "setex" or "psetex" or "del" or "unlink");
         if (needsValue || !cache.TryGet(_row.Written, out _, out _)) { store.PrefetchFor(_row.Written, _row.Written); }
-        _row.Clear(maxKept: 1024);
+        _row.Clear(maxRetainedBytes: 1024);
     }
 }

@@ -80,7 +80,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private Cleanup JournalCleanup => field ??= new(interval: 10_000, TrimJournal);
 
     /// <inheritdoc/>
-    public void Hold(SlotRange slots) => _slots = slots;
+    public void SetInitialSlots(SlotRange slots) => _slots = slots;
 
     /// <inheritdoc/>
     protected override void OpenOwn(IStoreReader store)
@@ -94,7 +94,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         _isNewlyOpen = true;
         _subscribersDue = new SubscriberTable(store).NextExpiry;
         _head = StateHead.Read(store);
-        JournalCleanup.Open(ChangeJournal.Read(store)?.Expiry);
+        JournalCleanup.Reset(ChangeJournal.Read(store)?.Expiry);
         (_data, _store, _deferred, _dateLead, _lastDate) = (null, null, default, null, null);
         if (_head is null)
         {
@@ -292,7 +292,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
-    public void NoteTime(long clock, HybridTime stamp, int level, IStoreWriter store)
+    public void OnEntryTime(long clock, HybridTime stamp, int level, IStoreWriter store)
     {
         (_dateLead, _level) = (stamp.UnixMilliseconds - clock, level);
         if (_lastDate?.Date != stamp.UnixMilliseconds)
@@ -312,10 +312,10 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
-    public void NoteApplied(LogIndex index, IStoreReader store) => listener?.Reaches(new(index.Value + 1), store);
+    public void OnPublished(LogIndex index, IStoreReader store) => listener?.Reaches(new(index.Value + 1), store);
 
     /// <inheritdoc/>
-    public void Finish(IStoreWriter store)
+    public void FlushBufferedWrites(IStoreWriter store)
     {
         Pacer.Yielded();
         _outbox.Write(store);
@@ -329,7 +329,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         }
 
         if (data.Journal is { IsChanged: true } journal) { journal.WriteHead(store); }
-        if (data.Journal?.Expiry is { } expiry) { JournalCleanup.Expect(expiry); }
+        if (data.Journal?.Expiry is { } expiry) { JournalCleanup.RecordExpiry(expiry); }
         if (!data.IsHeadChanged) { return; }
         data.Head.Write(store);
         data.IsHeadChanged = false;
@@ -342,10 +342,10 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     }
 
     /// <inheritdoc/>
-    public void Rest() => _cache.Clear();
+    public void TrimMemory() => _cache.Clear();
 
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> RowsOf(int slot)
+    public ReadOnlyMemory<byte> SlotStartKey(int slot)
     {
         var row = new ByteWriter(8);
         StoreRows.Slot(row, slot);
@@ -355,7 +355,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     /// <inheritdoc/>
     public void ConvertRows(in CommittedCommand command, IStoreWriter store)
     {
-        if (ConvertedPercent == 100 || !MaySplit(store)) { return; }
+        if (ConvertedPercent == 100 || !IsSplittable(store)) { return; }
         Dataset data = BeginWithoutSteps(command, store);
         if (data.Head.Conversion is null)
         {
@@ -382,17 +382,17 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     public bool IsPreparing(int slot) => _head?.SplitAt == slot;
 
     /// <inheritdoc/>
-    public bool CanSplit(int slot) =>
+    public bool IsReadyToSplit(int slot) =>
         _head is { IsCounting: false, Conversion: not { HasMisplaced: true } } head && head.SplitAt == slot;
 
     /// <inheritdoc/>
     /// <remarks>A cache knows how many bytes it has, and not in which slots.</remarks>
-    public bool MaySplit(IStoreReader store) => MemoryLimit.Read(store) is not { IsSet: true };
+    public bool IsSplittable(IStoreReader store) => MemoryLimit.Read(store) is not { IsSet: true };
 
     /// <inheritdoc/>
     public ImmutableArray<(byte[] Key, byte[] Value)> Split(int slot, IStoreWriter store)
     {
-        Invariant.Holds(CanSplit(slot), $"a split before slot {slot} was not prepared");
+        Invariant.Holds(IsReadyToSplit(slot), $"a split before slot {slot} was not prepared");
         (StateHead below, StateHead above) = _head!.Split();
         below.Write(store);
         _hasSplit = true;
@@ -641,7 +641,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             DataOf(store).IsHeadChanged = true;
         }
 
-        NoteTime(command.Clock, command.StampedAt, command.Level, store);
+        OnEntryTime(command.Clock, command.StampedAt, command.Level, store);
         Dataset data = DataOf(store);
         data.Index = command.Index;
         _outbox.Level = command.Level;

@@ -193,7 +193,7 @@ public sealed class StructureReader
         for (int i = 0; !NeedsLog && i < specs.Length && _words.TryRead(batch.Commands, ref reader); i++)
         {
             if (specs[i].IsPoll) { _runner.Run(_words, specs[i], _discarded); }
-            _discarded.Bytes.Clear(maxKept: 1024);
+            _discarded.Bytes.Clear(maxRetainedBytes: 1024);
         }
 
         _words.Clear(default);

@@ -109,7 +109,7 @@ public sealed class ViewBatch
         if (left == count) { return false; }
         if (reply.Length - 1 is var size && size > _batch.MaxReplyBytes)
         {
-            reply.Clear(maxKept: 0);
+            reply.Clear(maxRetainedBytes: 0);
             reply.U8((byte)(_database | CommandBatch.Part));
             reply.U32(CommandBatch.Locked | ReplyLimit.BitsOf(size));
             return true;

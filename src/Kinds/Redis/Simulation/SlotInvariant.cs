@@ -13,7 +13,7 @@ namespace Quorate.Redis.Simulation;
 internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
 {
     private readonly Dictionary<ShardId, List<(int Slot, ulong Entry)>> _given = [];
-    private readonly Dictionary<ShardId, List<ReplicaPlace>> _lacking = []; // Of groups that splits have made: first voters of which nothing was heard yet.
+    private readonly Dictionary<ShardId, List<ReplicaLocation>> _lacking = []; // Of groups that splits have made: first voters of which nothing was heard yet.
     private readonly Dictionary<(int Node, ShardId Shard), LogIndex> _applying = [];
 
     /// <inheritdoc/>
@@ -27,13 +27,13 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
     public void Heard(int node, NodeEvent change)
     {
         if (node < 0 || cluster.Nodes[node].IsGivenUp) { return; }
-        if (change.Name == "replica-created" && !_lacking.ContainsKey(change.Shard) && cluster.Nodes[node].Core?.Keyspaces.Find(change.Shard)?.SplitInto(change.Shard) is { } split)
+        if (change.Name == "replica-created" && !_lacking.ContainsKey(change.Shard) && cluster.Nodes[node].Core?.Keyspaces.Find(change.Shard)?.SplitThatCreated(change.Shard) is { } split)
         {
             _lacking[change.Shard] = [.. split.Voters];
         }
 
         // Whatever it tells of the shard shows that it has it: one that died when its replica was just whole never tells that it was created.
-        List<ReplicaPlace>? lacking = _lacking.GetValueOrDefault(change.Shard);
+        List<ReplicaLocation>? lacking = _lacking.GetValueOrDefault(change.Shard);
         lacking?.RemoveAll(voter => voter.Node == SimNode.IdOf(node));
         switch (change.Name)
         {
@@ -50,7 +50,7 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
         _given.Clear();
 
         // The entries stay, or the next replica of a new shard would list its voters as lacking again.
-        foreach (List<ReplicaPlace> voters in _lacking.Values) { voters.Clear(); }
+        foreach (List<ReplicaLocation> voters in _lacking.Values) { voters.Clear(); }
     }
 
     private void Gave(NodeEvent change)
@@ -62,7 +62,7 @@ internal sealed class SlotInvariant(SimCluster cluster) : IKindInvariant
     private void Trimmed(NodeEvent change)
     {
         var child = new ShardId(ulong.Parse(Field(change, "child"), CultureInfo.InvariantCulture));
-        List<ReplicaPlace> lacking = _lacking.GetValueOrDefault(child, []);
+        List<ReplicaLocation> lacking = _lacking.GetValueOrDefault(child, []);
         cluster.Demand(lacking.Count == 0, SimCheck.Protocol, $"{change.Shard} forgets what it gave to {child}, whose voters on {string.Join(", ", lacking.Select(static voter => voter.Node))} do not have it");
     }
 

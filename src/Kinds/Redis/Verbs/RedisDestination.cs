@@ -270,7 +270,7 @@ internal sealed class RedisDestination(IReadOnlyList<RedisServer> servers, Actio
 
         public void Clear()
         {
-            Bytes.Clear(maxKept: 4 * WantedBytes);
+            Bytes.Clear(maxRetainedBytes: 4 * WantedBytes);
             (_database, Count) = (-1, 0);
         }
 

@@ -156,7 +156,7 @@ internal sealed class RedisLink : IDisposable
     public void Send()
     {
         Send(_request.Written);
-        _request.Clear(maxKept: 1024 * 1024);
+        _request.Clear(maxRetainedBytes: 1024 * 1024);
     }
 
     /// <summary>Sends commands.</summary>

@@ -65,7 +65,7 @@ internal sealed class RespReader(RdbSource source)
     /// <exception cref="IOException">The connection has ended, or this is no Redis.</exception>
     public string ReadLine()
     {
-        _bytes.Clear(maxKept: 1024 * 1024);
+        _bytes.Clear(maxRetainedBytes: 1024 * 1024);
         while (true)
         {
             Demand();
@@ -125,7 +125,7 @@ internal sealed class RespReader(RdbSource source)
     public Arguments ReadCommand()
     {
         int count = Count(ReadLine());
-        _bytes.Clear(maxKept: 1024 * 1024);
+        _bytes.Clear(maxRetainedBytes: 1024 * 1024);
         _ends.Clear();
         var words = new ByteWriter();
         for (; count > 0; count--)

@@ -34,7 +34,7 @@ internal sealed record ChunkRot : SimFault
         bool isFlip = random.Chance(1, 2);
         if (isFlip) { node.Disk.FlipBit(chunk.Path, random.Below(bytes.Length * 8)); }
         else if (random.Chance(1, 2)) { node.Disk.Put(chunk.Path, bytes.AsSpan(0, random.Below(bytes.Length))); }
-        else { node.Disk.Lose(chunk.Path); }
+        else { node.Disk.LoseFile(chunk.Path); }
         chunk.Damaged.Add(node);
         cluster.Note(node.Index, $"{chunk} is damaged");
         cluster.Strike(isFlip ? "D9" : "D12", "chunk-damaged", node.Index);

@@ -173,7 +173,7 @@ internal sealed class EtcdKeys(RpcServer door, RpcService service, IKeyService k
     // Seconds that the keys' leases are good for, as far as that is known soon.
     private async ValueTask AddLeasesAsync(IEnumerable<JsonNode?> rows, RpcCall call)
     {
-        using CancellationTokenSource patience = service.Served.Node.Time.Limit(PatienceForLeases, call.Stop);
+        using CancellationTokenSource patience = service.Served.Node.Time.CreateTimeout(PatienceForLeases, call.Stop);
         await Task.WhenAll(rows.OfType<JsonObject>().Where(static row => row.ContainsKey("lease")).GroupBy(static row => (string)row["lease"]!).Select(async hanging =>
         {
             long id = long.Parse(hanging.Key, NumberStyles.HexNumber, CultureInfo.InvariantCulture);

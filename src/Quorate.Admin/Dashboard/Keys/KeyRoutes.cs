@@ -73,7 +73,7 @@ public static class KeyRoutes
         if (hidden is not null && path == (keys is EtcdKeys ? "keys/edit" : "keys/versions")) { return hidden; }
         request = request.For(question.Keyspace);
         ShardId first = keyspace?.Shard ?? ShardId.First;
-        if (!node.Shows(first))
+        if (!node.CanServe(first))
         {
             bool isKnown = hidden is null
                 || (request.Login is { } login && await keys.AcceptsAsync(login, request).ConfigureAwait(false));
@@ -98,7 +98,7 @@ public static class KeyRoutes
         }
         catch (CorruptFileException damage)
         {
-            foreach (ShardId shard in keyspace?.Shards ?? [ShardId.First]) { node.Damaged(shard, damage); } // Of whose files it is, each knows itself.
+            foreach (ShardId shard in keyspace?.Shards ?? [ShardId.First]) { node.ReportCorruption(shard, damage); } // Of whose files it is, each knows itself.
             return DashboardAnswer.Refuse(
                 StatusCodes.Status503ServiceUnavailable,
                 "This member has found corrupt data on its disk and is repairing it. Try again or use another member.");
@@ -120,7 +120,7 @@ public static class KeyRoutes
     private static DashboardAnswer NotHere(INodeClient node, string keyspace, ShardId shard)
     {
         MemberNames names = MemberNames.Of(node);
-        string[] holders = [.. node.HoldersOf(shard).Where(one => one != node.Node).Select(one => names[one])];
+        string[] holders = [.. node.NodesHosting(shard).Where(one => one != node.Node).Select(one => names[one])];
         return DashboardAnswer.Refuse(
             StatusCodes.Status503ServiceUnavailable,
             $"This member has no usable replica of {keyspace}. " +

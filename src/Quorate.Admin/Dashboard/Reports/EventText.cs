@@ -21,11 +21,11 @@ internal static class EventText
         string subject = shard == ShardId.Cluster ? "cluster metadata"
             : shard == ShardId.First ? $"keyspace {KeyspaceRules.DefaultName}"
             : keyspace is null ? shard.ToString()
-            : keyspace.RoleOf(shard).Noun is { } noun ? $"keyspace {keyspace.Name} ({noun} {shard.Value})"
+            : keyspace.RoleOf(shard).DisplayName is { } noun ? $"keyspace {keyspace.Name} ({noun} {shard.Value})"
             : $"keyspace {keyspace.Name}";
         var members = new Dictionary<string, string>(StringComparer.Ordinal);
-        ReplicaPlace[] known = [.. keyspace?.VotersOf(shard) ?? [], .. node.StatusOf(shard)?.Members ?? []];
-        foreach (ReplicaPlace one in known) { members[$"{one.Replica}"] = names[one.Node]; }
+        ReplicaLocation[] known = [.. keyspace?.VotersOf(shard) ?? [], .. node.StatusOf(shard)?.Members ?? []];
+        foreach (ReplicaLocation one in known) { members[$"{one.Replica}"] = names[one.Node]; }
         string text = Replicas.Replace(
             logged.Text, ids => string.Join(',', ids.Value.Split(',').Select(id => members.GetValueOrDefault(id, id))));
         return text.Length == 0 ? subject : $"{subject}: {names.Explain(text)}";

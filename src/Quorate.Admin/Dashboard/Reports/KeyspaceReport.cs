@@ -60,7 +60,7 @@ internal sealed class KeyspaceReport(INodeClient node)
             json[name] = rate < 10 ? Math.Round(rate, 1) : Brief.Rough(rate);
         }
 
-        if (list.Find(row.Name)?.AutoSplit is { IsOn: true } policy)
+        if (list.Find(row.Name)?.AutoSplit is { IsEnabled: true } policy)
         {
             json["autoSplit"] = new JsonObject { ["bytes"] = policy.Bytes, ["bytesPerSecond"] = policy.BytesPerSecond };
         }

@@ -51,7 +51,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
     public Func<ImmutableArray<ShardId>, int, Task<ImmutableArray<ShardDetail?>>>? Details { get; init; }
 
     /// <summary>Knows when entries of logs passed the stages on this node, for members that trace requests. Default: nobody does.</summary>
-    public Func<ImmutableArray<(ShardId Shard, LogIndex Entry)>, Task<ImmutableArray<EntryMoments>>>? Moments { get; init; }
+    public Func<ImmutableArray<(ShardId Shard, LogIndex Entry)>, Task<ImmutableArray<EntryTimestamps>>>? Moments { get; init; }
 
     /// <summary>The ports that the server listens on. Default: none.</summary>
     internal ImmutableArray<MemberPort> Ports { get; init; } = [];
@@ -184,14 +184,14 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
         if (group.LeaderNode != NodeId.None) { about["leader"] = names[group.LeaderNode]; }
         if (keyspace is null) { return about; }
         ShardRole role = keyspace.RoleOf(group.Shard);
-        if (role.KeepsFiles) { about["volume"] = true; }
+        if (role.StoresFiles) { about["volume"] = true; }
         if (role.IsRedundant)
         {
             about["sites"] = keyspace.RedundantShards.Count();
             about["writeSites"] = keyspace.Quorums.Write;
         }
 
-        if (role is { HasSlots: true, IsPlanned: false })
+        if (role is { HasSlots: true, IsPendingSplit: false })
         {
             SlotRange slots = keyspace.SlotsOf(group.Shard);
             about["slots"] = new JsonArray(slots.First, slots.Last);

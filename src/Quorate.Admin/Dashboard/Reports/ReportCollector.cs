@@ -62,7 +62,7 @@ public sealed class ReportCollector : IAsyncDisposable
         {
             try
             {
-                return PeerInquiry.Ask(streams ?? (static (socket, _) => new NetworkStream(socket, ownsSocket: true)), address, question, timeout);
+                return PeerInquiry.Query(streams ?? (static (socket, _) => new NetworkStream(socket, ownsSocket: true)), address, question, timeout);
             }
             catch (Exception e) when (e is IOException or SocketException && address.Next is not null)
             {

@@ -10,7 +10,7 @@ internal sealed class AppendModel : IModel
 {
     // The classes of dependency cycles, named as in Adya's thesis (1999), from the most severe to the least. If
     // IsAdjacentForbidden is true, only cycles without two adjacent anti-dependencies count.
-    private static readonly (string Name, Dependency Kinds, bool IsAdjacentForbidden, string Meaning)[] Stages =
+    private static readonly (string Name, Dependency Kinds, bool IsAdjacentForbidden, string Meaning)[] CycleClasses =
     [
         ("G0", Dependency.Write, false, "the transactions' appends are interleaved"),
         ("G1c", Dependency.Write | Dependency.Read, false, "information flows in a circle"),
@@ -20,23 +20,23 @@ internal sealed class AppendModel : IModel
 
     public string Name => "append";
 
-    public string About => "Transactions that read and append to lists are strictly serializable (see --level).";
+    public string Description => "Transactions that read and append to lists are strictly serializable (see --level).";
 
     public Verdict Check(History history, CheckOptions options)
     {
         var findings = new AppendFindings(history, options);
-        var parsed = new AppendParser(findings);
-        foreach (HistoryOperation operation in history.Operations) { parsed.Take(operation); }
-        List<Transaction> committed = VersionOrders.Find(parsed, findings);
+        var parser = new AppendParser(findings);
+        foreach (HistoryOperation operation in history.Operations) { parser.Parse(operation); }
+        List<Transaction> committed = VersionOrders.Infer(parser, findings);
         bool isStrict = options.Level == ConsistencyLevel.StrictSerializable;
-        FindCycles(DependencyGraph.Build(committed, parsed.Lists, isStrict), options.Level, findings);
+        FindCycles(DependencyGraph.Build(committed, parser.Lists, isStrict), options.Level, findings);
         return new Verdict
         {
             Model = $"{Name}, {NameOf(options.Level)}",
             Operations = history.Operations.Count,
-            Unknown = history.Unknown,
-            Keys = parsed.Lists.Count,
-            Figures = [Values.Count(committed.Count, "committed transaction")],
+            UnknownCount = history.UnknownCount,
+            Keys = parser.Lists.Count,
+            Statistics = [Values.FormatCount(committed.Count, "committed transaction")],
             Violations = findings.ToViolations(),
         };
     }
@@ -54,24 +54,28 @@ internal sealed class AppendModel : IModel
     private static void FindCycles(DependencyGraph graph, ConsistencyLevel level, AppendFindings findings)
     {
         bool isStrict = level == ConsistencyLevel.StrictSerializable;
-        Dependency all = Dependency.Write | Dependency.Read | Dependency.Anti | (isStrict ? Dependency.RealTime : Dependency.None);
-        if (!new CycleSearch(graph, all, level == ConsistencyLevel.SnapshotIsolation).Cycles().Any()) { return; }
+        Dependency allKinds = Dependency.Write | Dependency.Read | Dependency.Anti | (isStrict ? Dependency.RealTime : Dependency.None);
+        if (!new CycleSearch(graph, allKinds, level == ConsistencyLevel.SnapshotIsolation).FindCycles().Any())
+        {
+            return;
+        }
+
         var reported = new HashSet<int>();
         foreach (bool withRealTime in isStrict ? new[] { false, true } : [false])
         {
-            foreach ((string name, Dependency kinds, bool isAdjacentForbidden, string meaning) in Stages)
+            foreach ((string name, Dependency kinds, bool isAdjacentForbidden, string meaning) in CycleClasses)
             {
                 if (name == "G2" && level == ConsistencyLevel.SnapshotIsolation) { continue; }
-                Dependency used = kinds | (withRealTime ? Dependency.RealTime : Dependency.None);
-                foreach (DependencyEdge[] cycle in new CycleSearch(graph, used, isAdjacentForbidden).Cycles())
+                Dependency edgeKinds = kinds | (withRealTime ? Dependency.RealTime : Dependency.None);
+                foreach (DependencyEdge[] cycle in new CycleSearch(graph, edgeKinds, isAdjacentForbidden).FindCycles())
                 {
-                    int[] members = [.. cycle.Select(e => e.From).Where(graph.IsTransaction)];
-                    if (members.Any(reported.Contains)) { continue; }
-                    reported.UnionWith(members);
+                    int[] cycleNodes = [.. cycle.Select(e => e.From).Where(graph.IsTransaction)];
+                    if (cycleNodes.Any(reported.Contains)) { continue; }
+                    reported.UnionWith(cycleNodes);
                     bool isNonAdjacent = name == "G-single" && cycle.Count(e => e.Kind == Dependency.Anti) > 1;
                     string rule = (isNonAdjacent ? "G-nonadjacent" : name) + (withRealTime ? "-realtime" : "");
-                    string after = withRealTime ? ", given which had ended before which began" : "";
-                    findings.Add(rule, $"A cycle: {meaning}{after}.\n{CycleText.Of(graph, cycle)}", [.. members.Select(m => graph.Transactions[m])]);
+                    string realTimeSuffix = withRealTime ? ", given which had ended before which began" : "";
+                    findings.Add(rule, $"A cycle: {meaning}{realTimeSuffix}.\n{CycleText.Format(graph, cycle)}", [.. cycleNodes.Select(m => graph.Transactions[m])]);
                 }
             }
         }

@@ -18,7 +18,7 @@ internal sealed class AppendParser
     public List<Transaction> Transactions { get; } = [];
 
     /// <exception cref="HistoryException">The operation is not a transaction over lists.</exception>
-    public void Take(HistoryOperation operation)
+    public void Parse(HistoryOperation operation)
     {
         if (operation.Function != "txn")
         {
@@ -29,11 +29,11 @@ internal sealed class AppendParser
         Transactions.Add(transaction);
         bool isAnswered = operation.Outcome == HistoryOutcome.Ok;
         HistoryEvent line = isAnswered ? operation.Completion! : operation.Invoke;
-        var state = new Dictionary<AppendList, ListView>();
+        var views = new Dictionary<AppendList, ListView>();
         foreach ((bool isAppend, string key, JsonElement value) in StepsOf(line))
         {
             if (!_lists.TryGetValue(key, out AppendList? list)) { _lists.Add(key, list = new AppendList(key)); }
-            if (!state.TryGetValue(list, out ListView? view)) { state.Add(list, view = new ListView()); }
+            if (!views.TryGetValue(list, out ListView? view)) { views.Add(list, view = new ListView()); }
             if (isAppend) { AddAppend(transaction, list, view, value, line); }
             else if (isAnswered) { AddRead(transaction, list, view, value, line); }
         }
@@ -44,7 +44,7 @@ internal sealed class AppendParser
     {
         bool isAnswered = operation.Outcome == HistoryOutcome.Ok;
         IEnumerable<string> steps = StepsOf(isAnswered ? operation.Completion! : operation.Invoke).Select(step => step.IsAppend
-            ? $"append {step.Key} {Values.TextOf(step.Value)}"
+            ? $"append {step.Key} {Values.CanonicalText(step.Value)}"
             : isAnswered ? $"r {step.Key} {FormatList(step.Value)}" : $"r {step.Key}");
         string end = operation.Outcome switch { HistoryOutcome.Ok => "", HistoryOutcome.Failed => ": aborted", _ => ": no answer" };
         return string.Join(", ", steps) + end;
@@ -53,7 +53,7 @@ internal sealed class AppendParser
     private static string FormatList(JsonElement list)
     {
         if (list.ValueKind != JsonValueKind.Array) { return "[]"; }
-        string[] values = [.. list.EnumerateArray().Select(v => Values.TextOf(v) ?? Values.None)];
+        string[] values = [.. list.EnumerateArray().Select(v => Values.CanonicalText(v) ?? Values.None)];
         return values.Length <= 6 ? $"[{string.Join(' ', values)}]" : $"[.. {values.Length - 5} .. {string.Join(' ', values[^5..])}]";
     }
 
@@ -83,36 +83,38 @@ internal sealed class AppendParser
 
     private static void AddAppend(Transaction transaction, AppendList list, ListView view, JsonElement value, HistoryEvent line)
     {
-        string text = Values.TextOf(value) ?? throw new HistoryException(line.Line, "null cannot be appended.");
+        string text = Values.CanonicalText(value) ?? throw new HistoryException(line.Line, "null cannot be appended.");
         var append = new ListAppend(transaction, list, text);
         if (!list.Appends.TryAdd(text, append))
         {
             throw new HistoryException(
                 line.Line,
-                $"{text} is appended to {list.Name} a second time{Values.At(list.Appends[text].Txn.Source.Invoke)}; give every append to a list a value of its own.");
+                $"{text} is appended to {list.Name} a second time{Values.LineSuffix(list.Appends[text].Txn.Source.Invoke)}; give every append to a list a value of its own.");
         }
 
         if (view.LastAppend is { } earlier) { earlier.IsFinal = false; }
         view.LastAppend = append;
-        view.Own.Add(text);
+        view.OwnAppends.Add(text);
         transaction.Appends.Add(append);
     }
 
     private void AddRead(Transaction transaction, AppendList list, ListView view, JsonElement value, HistoryEvent line)
     {
-        string[] seen = value.ValueKind switch
+        string[] observed = value.ValueKind switch
         {
             JsonValueKind.Null => [], // A list without any append yet.
             JsonValueKind.Array =>
-                [.. value.EnumerateArray().Select(v => Values.TextOf(v) ?? throw InvalidSteps(line))],
+                [.. value.EnumerateArray().Select(v => Values.CanonicalText(v) ?? throw InvalidSteps(line))],
             _ => throw InvalidSteps(line),
         };
-        int others = seen.Length - view.Own.Count;
-        bool endsInOwn = others >= 0 && seen.AsSpan(others).SequenceEqual(view.Own.ToArray());
-        bool repeats = endsInOwn && (view.Others is null || seen.AsSpan(0, others).SequenceEqual(view.Others));
-        if (!repeats)
+        int externalCount = observed.Length - view.OwnAppends.Count;
+        bool endsWithOwnAppends =
+            externalCount >= 0 && observed.AsSpan(externalCount).SequenceEqual(view.OwnAppends.ToArray());
+        bool isConsistent = endsWithOwnAppends
+            && (view.ExternalValues is null || observed.AsSpan(0, externalCount).SequenceEqual(view.ExternalValues));
+        if (!isConsistent)
         {
-            string expected = view.Others is null ? $"ends in what it had appended itself, {string.Join(' ', view.Own)}" : $"is {string.Join(' ', [.. view.Others, .. view.Own])}";
+            string expected = view.ExternalValues is null ? $"ends in what it had appended itself, {string.Join(' ', view.OwnAppends)}" : $"is {string.Join(' ', [.. view.ExternalValues, .. view.OwnAppends])}";
             _findings.Add(
                 "internal inconsistency",
                 $"A transaction reads {list.Name} and does not find its own past: after what it did before, the list {expected}.",
@@ -120,8 +122,8 @@ internal sealed class AppendParser
             return;
         }
 
-        view.Others ??= seen[..others];
-        var read = new ListRead(transaction, list, view.Others);
+        view.ExternalValues ??= observed[..externalCount];
+        var read = new ListRead(transaction, list, view.ExternalValues);
         if (transaction.Reads.Any(r => r.List == list)) { return; } // A repeated read adds no information.
         transaction.Reads.Add(read);
         list.Reads.Add(read);
@@ -133,9 +135,9 @@ internal sealed class AppendParser
     /// </summary>
     private sealed class ListView
     {
-        public string[]? Others { get; set; }
+        public string[]? ExternalValues { get; set; }
 
-        public List<string> Own { get; } = [];
+        public List<string> OwnAppends { get; } = [];
 
         public ListAppend? LastAppend { get; set; }
     }

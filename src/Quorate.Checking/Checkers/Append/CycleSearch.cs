@@ -17,25 +17,25 @@ internal sealed class CycleSearch
     private readonly bool _isAdjacentForbidden;
 
     // The strongly connected component of each state. A state is encoded as node * 2 + flag.
-    private readonly int[] _component;
+    private readonly int[] _componentOf;
 
     public CycleSearch(DependencyGraph graph, Dependency kinds, bool isAdjacentForbidden)
     {
         _graph = graph;
-        _kinds = kinds | Dependency.Continued;
+        _kinds = kinds | Dependency.AntiContinuation;
         _isAdjacentForbidden = isAdjacentForbidden;
-        _component = new int[graph.Nodes * 2];
+        _componentOf = new int[graph.NodeCount * 2];
     }
 
     /// <summary>Returns the edges of one short cycle from each strongly connected component.</summary>
-    public IEnumerable<DependencyEdge[]> Cycles()
+    public IEnumerable<DependencyEdge[]> FindCycles()
     {
-        foreach (int[] part in Components())
+        foreach (int[] component in FindComponents())
         {
             DependencyEdge[]? best = null;
-            foreach (int state in part.Where(s => _graph.IsTransaction(s >> 1)).OrderByDescending(BackInTime).Take(MaxStarts))
+            foreach (int state in component.Where(s => _graph.IsTransaction(s >> 1)).OrderByDescending(LongestBackwardEdge).Take(MaxStartNodes))
             {
-                DependencyEdge[] cycle = ShortestFrom(state);
+                DependencyEdge[] cycle = ShortestCycleFrom(state);
                 if (best is null || Length(cycle) < Length(best)) { best = cycle; }
             }
 
@@ -44,16 +44,16 @@ internal sealed class CycleSearch
     }
 
     // Even in a large component, a few start nodes yield a readable cycle if they are near the anomaly.
-    private const int MaxStarts = 8;
+    private const int MaxStartNodes = 8;
 
     // Returns how far back in time the outgoing edges of a state point within its component, measured by request times.
     // Most edges point forward in time, so the edge that points back furthest is the likely cause of a cycle.
-    private long BackInTime(int state)
+    private long LongestBackwardEdge(int state)
     {
         long max = long.MinValue;
         foreach (DependencyEdge edge in _graph.From(state >> 1))
         {
-            if (!Follow(state, edge, out int to) || _component[to] != _component[state] || !_graph.IsTransaction(edge.To)) { continue; }
+            if (!TryFollow(state, edge, out int to) || _componentOf[to] != _componentOf[state] || !_graph.IsTransaction(edge.To)) { continue; }
             max = Math.Max(max, _graph.Transactions[edge.From].Source.Invoked - _graph.Transactions[edge.To].Source.Invoked);
         }
 
@@ -62,86 +62,86 @@ internal sealed class CycleSearch
 
     private int Length(DependencyEdge[] cycle) => cycle.Count(e => _graph.IsTransaction(e.From));
 
-    private bool Follow(int state, DependencyEdge edge, out int next)
+    private bool TryFollow(int state, DependencyEdge edge, out int next)
     {
         next = edge.To * 2;
         if ((edge.Kind & _kinds) == 0) { return false; }
         if (!_isAdjacentForbidden) { return true; }
-        bool entered = (state & 1) == 1;
-        if (edge.Kind == Dependency.Continued) { next += state & 1; }
+        bool isAfterAnti = (state & 1) == 1;
+        if (edge.Kind == Dependency.AntiContinuation) { next += state & 1; }
         if (edge.Kind == Dependency.Anti) { next++; }
-        return !(entered && edge.Kind == Dependency.Anti);
+        return !(isAfterAnti && edge.Kind == Dependency.Anti);
     }
 
     // Tarjan's strongly connected components, without recursion. The graph has no self-loops, so a component of one
     // state has no cycle.
-    private List<int[]> Components()
+    private List<int[]> FindComponents()
     {
-        int count = _component.Length;
-        int[] order = new int[count];
-        int[] low = new int[count];
-        bool[] isOpen = new bool[count];
-        int[] edge = new int[count];
-        var open = new Stack<int>();
+        int count = _componentOf.Length;
+        int[] visitIndex = new int[count];
+        int[] lowLink = new int[count];
+        bool[] isOnStack = new bool[count];
+        int[] nextEdge = new int[count];
+        var stack = new Stack<int>();
         var path = new Stack<int>();
-        var parts = new List<int[]>();
+        var cyclicComponents = new List<int[]>();
         int next = 1;
-        int components = 1;
+        int nextComponentId = 1;
         for (int root = 0; root < count; root++)
         {
-            if (order[root] != 0) { continue; }
+            if (visitIndex[root] != 0) { continue; }
             path.Push(root);
             while (path.TryPeek(out int state))
             {
-                if (order[state] == 0)
+                if (visitIndex[state] == 0)
                 {
-                    order[state] = low[state] = next++;
-                    isOpen[state] = true;
-                    open.Push(state);
+                    visitIndex[state] = lowLink[state] = next++;
+                    isOnStack[state] = true;
+                    stack.Push(state);
                 }
 
                 ReadOnlySpan<DependencyEdge> edges = _graph.From(state >> 1);
-                bool isDeeper = false;
-                while (edge[state] < edges.Length)
+                bool hasDescended = false;
+                while (nextEdge[state] < edges.Length)
                 {
-                    if (!Follow(state, edges[edge[state]++], out int to)) { continue; }
-                    if (order[to] == 0)
+                    if (!TryFollow(state, edges[nextEdge[state]++], out int to)) { continue; }
+                    if (visitIndex[to] == 0)
                     {
                         path.Push(to);
-                        isDeeper = true;
+                        hasDescended = true;
                         break;
                     }
 
-                    if (isOpen[to]) { low[state] = Math.Min(low[state], order[to]); }
+                    if (isOnStack[to]) { lowLink[state] = Math.Min(lowLink[state], visitIndex[to]); }
                 }
 
-                if (isDeeper) { continue; }
+                if (hasDescended) { continue; }
                 path.Pop();
-                if (path.TryPeek(out int parent)) { low[parent] = Math.Min(low[parent], low[state]); }
-                if (low[state] != order[state]) { continue; }
-                var part = new List<int>();
+                if (path.TryPeek(out int parent)) { lowLink[parent] = Math.Min(lowLink[parent], lowLink[state]); }
+                if (lowLink[state] != visitIndex[state]) { continue; }
+                var component = new List<int>();
                 int member;
                 do
                 {
-                    member = open.Pop();
-                    isOpen[member] = false;
-                    _component[member] = components;
-                    part.Add(member);
+                    member = stack.Pop();
+                    isOnStack[member] = false;
+                    _componentOf[member] = nextComponentId;
+                    component.Add(member);
                 }
                 while (member != state);
-                components++;
-                if (part.Count > 1) { parts.Add([.. part]); }
+                nextComponentId++;
+                if (component.Count > 1) { cyclicComponents.Add([.. component]); }
             }
         }
 
-        return parts;
+        return cyclicComponents;
     }
 
     // A breadth-first search within the component. The graph's auxiliary nodes, which are not transactions, add no
     // length, so the length is the number of transactions.
-    private DependencyEdge[] ShortestFrom(int start)
+    private DependencyEdge[] ShortestCycleFrom(int start)
     {
-        var cameBy = new Dictionary<int, (int State, DependencyEdge Edge)>();
+        var predecessors = new Dictionary<int, (int State, DependencyEdge Edge)>();
         var queue = new LinkedList<int>([start]);
         while (queue.First is { } node)
         {
@@ -149,9 +149,9 @@ internal sealed class CycleSearch
             queue.RemoveFirst();
             foreach (DependencyEdge edge in _graph.From(state >> 1))
             {
-                if (!Follow(state, edge, out int to) || _component[to] != _component[start] || cameBy.ContainsKey(to)) { continue; }
-                cameBy.Add(to, (state, edge));
-                if (to == start) { return PathTo(start, cameBy); }
+                if (!TryFollow(state, edge, out int to) || _componentOf[to] != _componentOf[start] || predecessors.ContainsKey(to)) { continue; }
+                predecessors.Add(to, (state, edge));
+                if (to == start) { return PathTo(start, predecessors); }
                 if (_graph.IsTransaction(to >> 1)) { queue.AddLast(to); } else { queue.AddFirst(to); }
             }
         }
@@ -159,13 +159,13 @@ internal sealed class CycleSearch
         throw Core.Invariant.Unreachable(start);
     }
 
-    private static DependencyEdge[] PathTo(int start, Dictionary<int, (int State, DependencyEdge Edge)> cameBy)
+    private static DependencyEdge[] PathTo(int start, Dictionary<int, (int State, DependencyEdge Edge)> predecessors)
     {
         var path = new List<DependencyEdge>();
         int state = start;
         do
         {
-            (state, DependencyEdge edge) = cameBy[state];
+            (state, DependencyEdge edge) = predecessors[state];
             path.Add(edge);
         }
         while (state != start);

@@ -7,7 +7,7 @@ namespace Quorate.Checking.Checkers;
 internal static class CycleText
 {
     /// <summary>Returns one line for each dependency in the cycle.</summary>
-    public static string Of(DependencyGraph graph, DependencyEdge[] cycle)
+    public static string Format(DependencyGraph graph, DependencyEdge[] cycle)
     {
         var text = new StringBuilder();
         int start = Array.FindIndex(cycle, e => graph.IsTransaction(e.From));
@@ -20,13 +20,13 @@ internal static class CycleText
 
             // A dependency may be a path through auxiliary nodes (see DependencyGraph). Its first edge then has the
             // dependency's type, and its last edge has the append.
-            text.AppendLine(CultureInfo.InvariantCulture, $"  {Name(graph, first.From)} comes before {Name(graph, edge.To)}: {Reason(first.Kind, edge.Append)}");
+            text.AppendLine(CultureInfo.InvariantCulture, $"  {DescribeTransaction(graph, first.From)} comes before {DescribeTransaction(graph, edge.To)}: {DescribeDependency(first.Kind, edge.Append)}");
         }
 
         return text.ToString().TrimEnd();
     }
 
-    private static string Reason(Dependency kind, ListAppend? append) => kind switch
+    private static string DescribeDependency(Dependency kind, ListAppend? append) => kind switch
     {
         Dependency.Write => $"the second appended {append!.Value} to {append.List.Name} after it",
         Dependency.Read => $"it appended {append!.Value} to {append.List.Name}, which the second read",
@@ -34,7 +34,7 @@ internal static class CycleText
         _ => "it had ended before the second began",
     };
 
-    private static string Name(DependencyGraph graph, int node)
+    private static string DescribeTransaction(DependencyGraph graph, int node)
     {
         HistoryOperation source = graph.Transactions[node].Source;
         return $"txn of process {source.Process}{(source.Invoke.Line > 0 ? $" (line {source.Invoke.Line})" : $" at {source.Invoked} us")}";

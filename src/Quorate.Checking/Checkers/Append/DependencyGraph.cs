@@ -19,7 +19,7 @@ internal enum Dependency
     RealTime = 8,
 
     /// <summary>The second half of an anti-dependency that passes through an auxiliary node.</summary>
-    Continued = 16,
+    AntiContinuation = 16,
 }
 
 /// <summary>An edge of the graph.</summary>
@@ -40,64 +40,67 @@ internal sealed class DependencyGraph
     private readonly List<DependencyEdge> _edges = [];
 
     // The adjacency lists: the edges are sorted by source node, and this is the index of each node's first edge.
-    private int[] _first = [];
-    private DependencyEdge[] _sorted = [];
+    private int[] _firstEdgeIndex = [];
+    private DependencyEdge[] _edgesBySource = [];
 
     private DependencyGraph(IReadOnlyList<Transaction> transactions)
     {
         Transactions = transactions;
-        Nodes = transactions.Count;
+        NodeCount = transactions.Count;
     }
 
     public IReadOnlyList<Transaction> Transactions { get; }
 
-    public int Nodes { get; private set; }
+    public int NodeCount { get; private set; }
 
     /// <summary>True for a transaction, false for an auxiliary node.</summary>
     public bool IsTransaction(int node) => node < Transactions.Count;
 
     /// <summary>Returns the outgoing edges of a node.</summary>
-    public ReadOnlySpan<DependencyEdge> From(int node) => _sorted.AsSpan(_first[node].._first[node + 1]);
+    public ReadOnlySpan<DependencyEdge> From(
+        int node) => _edgesBySource.AsSpan(_firstEdgeIndex[node].._firstEdgeIndex[node + 1]);
 
     public static DependencyGraph Build(IReadOnlyList<Transaction> committed, IEnumerable<AppendList> lists, bool withRealTime)
     {
         var graph = new DependencyGraph(committed);
         foreach (AppendList list in lists) { graph.Add(list); }
-        if (withRealTime) { graph.AddRealTime(); }
-        graph.Sort();
+        if (withRealTime) { graph.AddRealTimeEdges(); }
+        graph.BuildAdjacencyIndex();
         return graph;
     }
 
     private void Add(AppendList list)
     {
-        for (int i = 1; i < list.Order.Length; i++) { Add(list.Order[i - 1].Txn, list.Order[i].Txn, Dependency.Write, list.Order[i]); }
-        if (list.Order.Length > 0)
+        for (int i = 1; i < list.VersionOrder.Length; i++) { Add(list.VersionOrder[i - 1].Txn, list.VersionOrder[i].Txn, Dependency.Write, list.VersionOrder[i]); }
+        if (list.VersionOrder.Length > 0)
         {
-            foreach (ListAppend unseen in list.Unseen)
+            foreach (ListAppend unseen in list.UnobservedAppends)
             {
-                Add(list.Order[^1].Txn, unseen.Txn, Dependency.Write, unseen);
+                Add(list.VersionOrder[^1].Txn, unseen.Txn, Dependency.Write, unseen);
             }
         }
 
         int auxiliary = -1;
-        HashSet<Transaction> unseenWriters = [.. list.Unseen.Select(a => a.Txn)];
+        HashSet<Transaction> unseenWriters = [.. list.UnobservedAppends.Select(a => a.Txn)];
         bool isLostUpdate =
-            list.Reads.Count(r => r.Seen.Length == list.Order.Length && unseenWriters.Contains(r.Txn)) > 1;
+            list.Reads.Count(
+                r => r.ObservedValues.Length == list.VersionOrder.Length && unseenWriters.Contains(r.Txn)) > 1;
         foreach (ListRead read in list.Reads)
         {
-            int seen = read.Seen.Length;
-            if (seen > list.Order.Length) { continue; } // The list's version order is unknown.
-            if (seen > 0) { Add(list.Order[seen - 1].Txn, read.Txn, Dependency.Read, list.Order[seen - 1]); }
-            if (seen < list.Order.Length)
+            int readLength = read.ObservedValues.Length;
+            if (readLength > list.VersionOrder.Length) { continue; } // The list's version order is unknown.
+            if (readLength > 0) { Add(
+                list.VersionOrder[readLength - 1].Txn, read.Txn, Dependency.Read, list.VersionOrder[readLength - 1]); }
+            if (readLength < list.VersionOrder.Length)
             {
-                Add(read.Txn, list.Order[seen].Txn, Dependency.Anti, list.Order[seen]);
+                Add(read.Txn, list.VersionOrder[readLength].Txn, Dependency.Anti, list.VersionOrder[readLength]);
             }
             else if (unseenWriters.Contains(read.Txn))
             {
                 // The transaction read the whole order and then appended, so its append is the next version. Two such
                 // transactions are a lost update, which is already reported, so a few edges suffice. The auxiliary node
                 // is not used, because it would create a cycle from the transaction to itself.
-                foreach (ListAppend unseen in list.Unseen.Where(a => a.Txn != read.Txn).Take(isLostUpdate ? MaxDirectEdges : int.MaxValue))
+                foreach (ListAppend unseen in list.UnobservedAppends.Where(a => a.Txn != read.Txn).Take(isLostUpdate ? MaxDirectEdges : int.MaxValue))
                 {
                     Add(read.Txn, unseen.Txn, isLostUpdate ? Dependency.Anti : Dependency.Write, unseen);
                 }
@@ -106,11 +109,11 @@ internal sealed class DependencyGraph
             {
                 if (auxiliary < 0)
                 {
-                    auxiliary = Nodes++;
-                    foreach (ListAppend unseen in list.Unseen) { _edges.Add(new(auxiliary, unseen.Txn.Node, Dependency.Continued, unseen)); }
+                    auxiliary = NodeCount++;
+                    foreach (ListAppend unseen in list.UnobservedAppends) { _edges.Add(new(auxiliary, unseen.Txn.Node, Dependency.AntiContinuation, unseen)); }
                 }
 
-                _edges.Add(new(read.Txn.Node, auxiliary, Dependency.Anti, list.Unseen[0]));
+                _edges.Add(new(read.Txn.Node, auxiliary, Dependency.Anti, list.UnobservedAppends[0]));
             }
         }
     }
@@ -125,33 +128,40 @@ internal sealed class DependencyGraph
 
     // Each transaction points to its completion time in a chain, and the chain points to the transactions that begin
     // later.
-    private void AddRealTime()
+    private void AddRealTimeEdges()
     {
-        Transaction[] ends = [.. Transactions.Where(t => !t.Source.IsUnknown).OrderBy(t => t.Source.Returned)];
-        int chain = Nodes;
-        Nodes += ends.Length;
-        for (int i = 0; i < ends.Length; i++)
+        Transaction[] byCompletion = [.. Transactions.Where(t => !t.Source.IsUnknown).OrderBy(t => t.Source.Returned)];
+        int chainStart = NodeCount;
+        NodeCount += byCompletion.Length;
+        for (int i = 0; i < byCompletion.Length; i++)
         {
-            _edges.Add(new(ends[i].Node, chain + i, Dependency.RealTime, null));
-            if (i > 0) { _edges.Add(new(chain + i - 1, chain + i, Dependency.RealTime, null)); }
+            _edges.Add(new(byCompletion[i].Node, chainStart + i, Dependency.RealTime, null));
+            if (i > 0) { _edges.Add(new(chainStart + i - 1, chainStart + i, Dependency.RealTime, null)); }
         }
 
-        int ended = 0;
-        foreach (Transaction begins in Transactions.OrderBy(t => t.Source.Invoked))
+        int completedCount = 0;
+        foreach (Transaction transaction in Transactions.OrderBy(t => t.Source.Invoked))
         {
-            while (ended < ends.Length && ends[ended].Source.Returned < begins.Source.Invoked) { ended++; }
-            if (ended > 0) { _edges.Add(new(chain + ended - 1, begins.Node, Dependency.RealTime, null)); }
+            while (completedCount < byCompletion.Length && byCompletion[completedCount].Source.Returned < transaction.Source.Invoked)
+            {
+                completedCount++;
+            }
+
+            if (completedCount > 0)
+            {
+                _edges.Add(new(chainStart + completedCount - 1, transaction.Node, Dependency.RealTime, null));
+            }
         }
     }
 
-    private void Sort()
+    private void BuildAdjacencyIndex()
     {
-        _first = new int[Nodes + 1];
-        foreach (DependencyEdge edge in _edges) { _first[edge.From + 1]++; }
-        for (int i = 0; i < Nodes; i++) { _first[i + 1] += _first[i]; }
-        int[] next = [.. _first];
-        _sorted = new DependencyEdge[_edges.Count];
-        foreach (DependencyEdge edge in _edges) { _sorted[next[edge.From]++] = edge; }
+        _firstEdgeIndex = new int[NodeCount + 1];
+        foreach (DependencyEdge edge in _edges) { _firstEdgeIndex[edge.From + 1]++; }
+        for (int i = 0; i < NodeCount; i++) { _firstEdgeIndex[i + 1] += _firstEdgeIndex[i]; }
+        int[] next = [.. _firstEdgeIndex];
+        _edgesBySource = new DependencyEdge[_edges.Count];
+        foreach (DependencyEdge edge in _edges) { _edgesBySource[next[edge.From]++] = edge; }
         _edges.Clear();
     }
 }

@@ -13,8 +13,8 @@ internal sealed record ListAppend(Transaction Txn, AppendList List, string Value
 /// <summary>A read of one list, excluding the reader's own earlier appends.</summary>
 /// <param name="Txn">The transaction.</param>
 /// <param name="List">The list.</param>
-/// <param name="Seen">The values that other transactions appended, in order.</param>
-internal sealed record ListRead(Transaction Txn, AppendList List, string[] Seen);
+/// <param name="ObservedValues">The values that other transactions appended, in order.</param>
+internal sealed record ListRead(Transaction Txn, AppendList List, string[] ObservedValues);
 
 /// <summary>The appends and reads of one list.</summary>
 internal sealed class AppendList
@@ -28,13 +28,13 @@ internal sealed class AppendList
     public List<ListRead> Reads { get; } = [];
 
     /// <summary>All values that any read returned.</summary>
-    public HashSet<string> Seen { get; } = [];
+    public HashSet<string> ObservedValues { get; } = [];
 
     /// <summary>The version order, as the longest read shows it. Empty if the reads are inconsistent.</summary>
-    public ListAppend[] Order { get; set; } = [];
+    public ListAppend[] VersionOrder { get; set; } = [];
 
-    /// <summary>The committed appends that no read observed. They follow all of <see cref="Order"/>.</summary>
-    public List<ListAppend> Unseen { get; } = [];
+    /// <summary>The committed appends that no read observed. They follow all of <see cref="VersionOrder"/>.</summary>
+    public List<ListAppend> UnobservedAppends { get; } = [];
 }
 
 /// <summary>One transaction, whose steps took effect atomically or not at all.</summary>

@@ -14,12 +14,12 @@ internal static class VersionOrders
     /// The transactions known to have committed: the acknowledged ones, and those of unknown outcome whose appends were
     /// observed.
     /// </returns>
-    public static List<Transaction> Find(AppendParser parsed, AppendFindings findings)
+    public static List<Transaction> Infer(AppendParser parser, AppendFindings findings)
     {
-        foreach (AppendList list in parsed.Lists) { CheckReads(list, findings); }
-        var committed = parsed.Transactions.Where(t => t.Source.Outcome == HistoryOutcome.Ok || (t.Source.IsUnknown && t.Appends.Any(a => a.List.Seen.Contains(a.Value)))).ToList();
+        foreach (AppendList list in parser.Lists) { CheckReads(list, findings); }
+        var committed = parser.Transactions.Where(t => t.Source.Outcome == HistoryOutcome.Ok || (t.Source.IsUnknown && t.Appends.Any(a => a.List.ObservedValues.Contains(a.Value)))).ToList();
         for (int i = 0; i < committed.Count; i++) { committed[i].Node = i; }
-        foreach (AppendList list in parsed.Lists) { Order(list, findings); }
+        foreach (AppendList list in parser.Lists) { InferOrder(list, findings); }
         return committed;
     }
 
@@ -30,9 +30,9 @@ internal static class VersionOrders
         foreach (ListRead read in list.Reads)
         {
             var distinct = new HashSet<string>();
-            foreach (string value in read.Seen)
+            foreach (string value in read.ObservedValues)
             {
-                list.Seen.Add(value);
+                list.ObservedValues.Add(value);
                 if (!distinct.Add(value)) { findings.Add("duplicate", $"A read of {list.Name} shows {value} twice; it was appended once.", read.Txn); }
                 if (!list.Appends.TryGetValue(value, out ListAppend? append))
                 {
@@ -49,7 +49,7 @@ internal static class VersionOrders
                 }
             }
 
-            if (read.Seen.Length > 0 && list.Appends.TryGetValue(read.Seen[^1], out ListAppend? last) && !last.IsFinal && last.Txn != read.Txn)
+            if (read.ObservedValues.Length > 0 && list.Appends.TryGetValue(read.ObservedValues[^1], out ListAppend? last) && !last.IsFinal && last.Txn != read.Txn)
             {
                 findings.Add(
                     "G1b (intermediate read)",
@@ -59,25 +59,26 @@ internal static class VersionOrders
         }
     }
 
-    private static void Order(AppendList list, AppendFindings findings)
+    private static void InferOrder(AppendList list, AppendFindings findings)
     {
-        ListRead? longest = list.Reads.MaxBy(read => read.Seen.Length);
-        string[] order = longest?.Seen ?? NoValues;
+        ListRead? longest = list.Reads.MaxBy(read => read.ObservedValues.Length);
+        string[] order = longest?.ObservedValues ?? NoValues;
         bool isConsistent = order.Distinct().Count() == order.Length && order.All(v => list.Appends.TryGetValue(v, out ListAppend? a) && a.Txn.Node >= 0);
         foreach (ListRead read in list.Reads)
         {
-            if (order.AsSpan(0, read.Seen.Length).SequenceEqual(read.Seen)) { continue; }
+            if (order.AsSpan(0, read.ObservedValues.Length).SequenceEqual(read.ObservedValues)) { continue; }
             isConsistent = false;
             findings.Add(
                 "incompatible order", $"Two reads of {list.Name} show its values in orders of which neither begins the other.", longest!.Txn, read.Txn);
         }
 
         if (!isConsistent) { return; } // The anomaly is already reported, and the order cannot be trusted.
-        list.Order = [.. order.Select(v => list.Appends[v])];
-        list.Unseen.AddRange(list.Appends.Values.Where(a => a.Txn.Node >= 0 && !list.Seen.Contains(a.Value)));
-        foreach (IGrouping<int, ListRead> same in list.Reads.Where(r => r.Txn.Appends.Exists(a => a.List == list)).GroupBy(r => r.Seen.Length))
+        list.VersionOrder = [.. order.Select(v => list.Appends[v])];
+        list.UnobservedAppends.AddRange(
+            list.Appends.Values.Where(a => a.Txn.Node >= 0 && !list.ObservedValues.Contains(a.Value)));
+        foreach (IGrouping<int, ListRead> sameVersion in list.Reads.Where(r => r.Txn.Appends.Exists(a => a.List == list)).GroupBy(r => r.ObservedValues.Length))
         {
-            ListRead[] conflicting = [.. same.Take(2)];
+            ListRead[] conflicting = [.. sameVersion.Take(2)];
             if (conflicting.Length < 2) { continue; }
             findings.Add(
                 "lost update",

@@ -11,7 +11,7 @@ internal static class CompactionRules
     public static void Check(EtcdOperation[] operations, Findings findings)
     {
         EtcdOperation[] compactions = [.. operations.Where(o => o is { Request: EtcdRequest.Compact, Response: not null }).OrderBy(o => o.Returned)];
-        EtcdOperation? greatest = null;
+        EtcdOperation? highest = null;
         int next = 0;
         foreach (EtcdOperation operation in operations.Where(o => o.Response is not null && o.IsLinearizable).OrderBy(o => o.Invoked))
         {
@@ -25,34 +25,35 @@ internal static class CompactionRules
 
             for (; next < compactions.Length && compactions[next].Returned < operation.Invoked; next++)
             {
-                if (greatest is null || Revision(compactions[next]) > Revision(greatest)) { greatest = compactions[next]; }
+                if (highest is null || TargetRevision(compactions[next]) > TargetRevision(highest)) { highest = compactions[next]; }
             }
 
-            if (greatest is null) { continue; }
-            long limit = Revision(greatest);
-            if (operation.Request is EtcdRequest.Compact again && again.Revision <= limit)
+            if (highest is null) { continue; }
+            long compacted = TargetRevision(highest);
+            if (operation.Request is EtcdRequest.Compact repeated && repeated.Revision <= compacted)
             {
-                findings.Add("compacted twice", $"Revision {limit} had been compacted, and then {again.Revision} was; that is refused.", greatest, operation);
+                findings.Add("compacted twice", $"Revision {compacted} had been compacted, and then {repeated.Revision} was; that is refused.", highest, operation);
             }
-            else if (PastRevisions(operation.Request, operation.Response!).Any(r => r < limit))
+            else if (HistoricalReadRevisions(operation.Request, operation.Response!).Any(r => r < compacted))
             {
-                findings.Add("read of compacted revision", $"Revision {limit} had been compacted, and an older one was read; that is refused.", greatest, operation);
+                findings.Add("read of compacted revision", $"Revision {compacted} had been compacted, and an older one was read; that is refused.", highest, operation);
             }
         }
     }
 
     /// <summary>The greatest revision that may have been compacted; 0 if none.</summary>
-    public static long Greatest(EtcdOperation[] operations) => operations
-        .Where(o => o.Source.Outcome != HistoryOutcome.Failed && o.Request is EtcdRequest.Compact).Select(Revision).DefaultIfEmpty(0).Max();
+    public static long MaxCompactedRevision(EtcdOperation[] operations) => operations
+        .Where(o => o.Source.Outcome != HistoryOutcome.Failed && o.Request is EtcdRequest.Compact).Select(TargetRevision).DefaultIfEmpty(0).Max();
 
-    private static long Revision(EtcdOperation compaction) => ((EtcdRequest.Compact)compaction.Request).Revision;
+    private static long TargetRevision(EtcdOperation compaction) => ((EtcdRequest.Compact)compaction.Request).Revision;
 
-    private static IEnumerable<long> PastRevisions(EtcdRequest request, EtcdResponse response) =>
+    private static IEnumerable<long> HistoricalReadRevisions(EtcdRequest request, EtcdResponse response) =>
         (request, response) switch
         {
             (EtcdRequest.Range { Revision: > 0 } range, _) => [range.Revision],
-            (EtcdRequest.Txn txn, EtcdResponse.Txn answer) =>
-                (answer.Succeeded ? txn.Success : txn.Failure).Zip(answer.Parts, PastRevisions).SelectMany(r => r),
+            (EtcdRequest.Txn txn, EtcdResponse.Txn txnResponse) =>
+                (txnResponse.Succeeded ? txn.Success : txn.Failure).Zip(txnResponse.Responses, HistoricalReadRevisions)
+                    .SelectMany(r => r),
             _ => [],
         };
 }

@@ -9,7 +9,7 @@ namespace Quorate.Checking.Checkers.Etcd;
 internal sealed class EpochJumps((long Last, long First)[] jumps)
 {
     // Only a revision that is derived from a Unix time in microseconds is this large.
-    private const long MinFirst = 1L << 50;
+    private const long MinEpochRevision = 1L << 50;
     private const long MinJump = 500_000; // Epochs are at least a second apart.
     private const int MaxNumberings = 256;
 
@@ -17,24 +17,24 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
     /// Returns the possible numberings, up to a limit. There can be several, because writes that got no response may
     /// have created unobserved revisions before a jump.
     /// </summary>
-    public static IEnumerable<EtcdOperation[]> Numberings(EtcdOperation[] operations)
+    public static IEnumerable<EtcdOperation[]> CandidateNumberings(EtcdOperation[] operations)
     {
-        long[] seen =
+        long[] observed =
         [
-            .. operations.SelectMany(static one => RevisionsIn(one.Response)).Append(1)
-                .Where(static revision => revision < MinFirst || revision % 1000 != 999).Distinct().Order(),
+            .. operations.SelectMany(static item => RevisionsIn(item.Response)).Append(1)
+                .Where(static revision => revision < MinEpochRevision || revision % 1000 != 999).Distinct().Order(),
         ];
-        int unknown = operations.Count(static one => one.IsUnknownWrite);
+        int unknownWrites = operations.Count(static item => item.IsUnknownWrite);
         IEnumerable<(long Last, long First)[]> choices = [[]];
-        foreach ((long before, long after) in seen.Zip(seen.Skip(1)))
+        foreach ((long before, long after) in observed.Zip(observed.Skip(1)))
         {
-            if (after < MinFirst || after - before < MinJump) { continue; }
+            if (after < MinEpochRevision || after - before < MinJump) { continue; }
 
             // The first revision of an epoch is a multiple of 1,000, but no client need have observed it.
             long first = after - (after % 1000);
             choices = choices.SelectMany(
-                _ => Enumerable.Range(0, unknown + 1),
-                (earlier, hidden) => earlier.Append((before + hidden, first)).ToArray());
+                _ => Enumerable.Range(0, unknownWrites + 1),
+                (earlier, unobserved) => earlier.Append((before + unobserved, first)).ToArray());
         }
 
         return choices.Take(MaxNumberings)
@@ -44,15 +44,15 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
     private static IEnumerable<long> RevisionsIn(EtcdResponse? response) => response switch
     {
         null => [],
-        EtcdResponse.Put put => ModsOf([put.Prev]).Append(put.Revision),
-        EtcdResponse.Delete delete => ModsOf(delete.Prevs ?? []).Append(delete.Revision),
-        EtcdResponse.Range range => ModsOf(range.Kvs).Append(range.Revision),
-        EtcdResponse.Txn txn => txn.Parts.SelectMany(static part => RevisionsIn(part)).Append(txn.Revision),
-        EtcdResponse.WatchNext next => next.Events.Select(static one => one.Kv.Mod).Append(next.Revision),
+        EtcdResponse.Put put => ModRevisionsOf([put.Prev]).Append(put.Revision),
+        EtcdResponse.Delete delete => ModRevisionsOf(delete.PrevKvs ?? []).Append(delete.Revision),
+        EtcdResponse.Range range => ModRevisionsOf(range.Kvs).Append(range.Revision),
+        EtcdResponse.Txn txn => txn.Responses.SelectMany(static part => RevisionsIn(part)).Append(txn.Revision),
+        EtcdResponse.WatchNext next => next.Events.Select(static item => item.Kv.Mod).Append(next.Revision),
         _ => [response.Revision],
     };
 
-    private static IEnumerable<long> ModsOf(IEnumerable<EtcdKv?> kvs) =>
+    private static IEnumerable<long> ModRevisionsOf(IEnumerable<EtcdKv?> kvs) =>
         kvs.OfType<EtcdKv>().Select(static kv => kv.Mod);
 
     // Compactions at skipped revisions may be renumbered to the same revision, which would look like compacting it
@@ -61,38 +61,38 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
     {
         HashSet<long> compacted =
         [
-            .. operations.Where(static one => one.Response is not null).Select(static one => one.Request)
-                .OfType<EtcdRequest.Compact>().Select(static one => one.Revision).Where(one => !IsSkipped(one))
-                .Select(AtOrBefore),
+            .. operations.Where(static item => item.Response is not null).Select(static item => item.Request)
+                .OfType<EtcdRequest.Compact>().Select(static item => item.Revision).Where(item => !IsSkipped(item))
+                .Select(RenumberFloor),
         ];
         return
         [
             .. operations
-                .Where(one => one is not { Request: EtcdRequest.Compact compact, Response: not null }
-                    || !IsSkipped(compact.Revision) || compacted.Add(AtOrBefore(compact.Revision)))
-                .Select(one => new EtcdOperation(
-                    one.Source, Renumber(one.Request), one.Response is null ? null : Renumber(one.Response))),
+                .Where(item => item is not { Request: EtcdRequest.Compact compact, Response: not null }
+                    || !IsSkipped(compact.Revision) || compacted.Add(RenumberFloor(compact.Revision)))
+                .Select(item => new EtcdOperation(
+                    item.Source, Renumber(item.Request), item.Response is null ? null : Renumber(item.Response))),
         ];
     }
 
     private bool IsSkipped(long revision) => jumps.Any(jump => revision > jump.Last && revision < jump.First);
 
     // Returns the new number of a revision. A skipped revision maps to the last one before its jump.
-    private long AtOrBefore(long revision) =>
+    private long RenumberFloor(long revision) =>
         revision - jumps.Sum(jump => Math.Max(0, Math.Min(revision, jump.First - 1) - jump.Last));
 
     // Returns the new number of a revision. A skipped revision maps to the first one after its jump.
-    private long AtOrAfter(long revision) => AtOrBefore(revision) + (IsSkipped(revision) ? 1 : 0);
+    private long RenumberCeiling(long revision) => RenumberFloor(revision) + (IsSkipped(revision) ? 1 : 0);
 
     private EtcdRequest Renumber(EtcdRequest request) => request switch
     {
-        EtcdRequest.Range range => range with { Revision = AtOrBefore(range.Revision) },
-        EtcdRequest.Compact compact => compact with { Revision = AtOrBefore(compact.Revision) },
-        EtcdRequest.Watch watch => watch with { Start = AtOrAfter(watch.Start) },
+        EtcdRequest.Range range => range with { Revision = RenumberFloor(range.Revision) },
+        EtcdRequest.Compact compact => compact with { Revision = RenumberFloor(compact.Revision) },
+        EtcdRequest.Watch watch => watch with { StartRevision = RenumberCeiling(watch.StartRevision) },
         EtcdRequest.Txn txn => new EtcdRequest.Txn(
-            [.. txn.Compares.Select(one => Renumber(one))],
-            [.. txn.Success.Select(one => Renumber(one))],
-            [.. txn.Failure.Select(one => Renumber(one))]),
+            [.. txn.Compares.Select(item => Renumber(item))],
+            [.. txn.Success.Select(item => Renumber(item))],
+            [.. txn.Failure.Select(item => Renumber(item))]),
         _ => request,
     };
 
@@ -103,9 +103,9 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
         {
             Number = compare.Result switch
             {
-                ">" => AtOrBefore(compare.Number),
-                "<" => AtOrAfter(compare.Number),
-                _ => IsSkipped(compare.Number) ? -1 : AtOrBefore(compare.Number),
+                ">" => RenumberFloor(compare.Number),
+                "<" => RenumberCeiling(compare.Number),
+                _ => IsSkipped(compare.Number) ? -1 : RenumberFloor(compare.Number),
             },
         };
 
@@ -114,18 +114,18 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
         EtcdResponse inner = response switch
         {
             EtcdResponse.Put { Prev: { } previous } put => put with { Prev = Renumber(previous) },
-            EtcdResponse.Delete { Prevs: { } previous } delete =>
-                delete with { Prevs = [.. previous.Select(one => Renumber(one))] },
-            EtcdResponse.Range range => range with { Kvs = [.. range.Kvs.Select(one => Renumber(one))] },
-            EtcdResponse.Txn txn => txn with { Parts = [.. txn.Parts.Select(one => Renumber(one))] },
-            EtcdResponse.WatchNext next => next with { Events = [.. next.Events.Select(one => Renumber(one))] },
+            EtcdResponse.Delete { PrevKvs: { } previous } delete =>
+                delete with { PrevKvs = [.. previous.Select(item => Renumber(item))] },
+            EtcdResponse.Range range => range with { Kvs = [.. range.Kvs.Select(item => Renumber(item))] },
+            EtcdResponse.Txn txn => txn with { Responses = [.. txn.Responses.Select(item => Renumber(item))] },
+            EtcdResponse.WatchNext next => next with { Events = [.. next.Events.Select(item => Renumber(item))] },
             _ => response,
         };
-        return inner with { Revision = AtOrBefore(response.Revision) };
+        return inner with { Revision = RenumberFloor(response.Revision) };
     }
 
     private EtcdEvent Renumber(EtcdEvent change) =>
         new(change.IsPut, Renumber(change.Kv), change.Prev is null ? null : Renumber(change.Prev));
 
-    private EtcdKv Renumber(EtcdKv kv) => kv with { Create = AtOrBefore(kv.Create), Mod = AtOrBefore(kv.Mod) };
+    private EtcdKv Renumber(EtcdKv kv) => kv with { Create = RenumberFloor(kv.Create), Mod = RenumberFloor(kv.Mod) };
 }

@@ -23,7 +23,7 @@ internal sealed class EtcdModel : IModel
     public string Name => "etcd";
 
     /// <inheritdoc/>
-    public string About =>
+    public string Description =>
         "Each change to an etcd store has one revision. Every response matches the store at its revision, "
         + "and watches deliver each change exactly once.";
 
@@ -31,7 +31,7 @@ internal sealed class EtcdModel : IModel
     public Verdict Check(History history, CheckOptions options)
     {
         Verdict? first = null;
-        foreach (EtcdOperation[] operations in EpochJumps.Numberings(EtcdReader.Read(history)))
+        foreach (EtcdOperation[] operations in EpochJumps.CandidateNumberings(EtcdReader.Read(history)))
         {
             Verdict verdict = Check(history, operations, options);
             if (verdict.Violations is []) { return verdict; }
@@ -44,48 +44,52 @@ internal sealed class EtcdModel : IModel
     private Verdict Check(History history, EtcdOperation[] operations, CheckOptions options)
     {
         var findings = new Findings(history, options);
-        string[] keys = HistoryKeys.Of(operations);
-        UnknownWrite[] unknown = Effects.Unknown(operations);
+        string[] keys = HistoryKeys.Collect(operations);
+        UnknownWrite[] unknownWrites = Effects.FindUnknownWrites(operations);
         var order = new RevisionOrder(operations, findings);
-        order.Check(unknown.Select(u => u.Invoked));
+        order.Check(unknownWrites.Select(u => u.Invoked));
         CompactionRules.Check(operations, findings);
         int watches = 0;
 
         // If the revision order is already invalid, a replay would only report the same defect again.
-        if (findings.All.Count == 0)
+        if (findings.Violations.Count == 0)
         {
             var table = new StoreTable(keys);
             var observations = new Observations(operations, order.Gaps);
-            observations.AssignRevisions(unknown, order, findings);
-            MarkPossibleWrites(table, unknown, order, observations);
+            observations.AssignRevisions(unknownWrites, order, findings);
+            MarkPossibleWrites(table, unknownWrites, order, observations);
             new StoreReplay(order, observations, table, findings).Run(operations);
-            watches = new WatchRules(table, CompactionRules.Greatest(operations), findings).Check(operations);
+            watches =
+                new WatchRules(table, CompactionRules.MaxCompactedRevision(operations), findings).Check(operations);
         }
 
         return new Verdict
         {
             Model = Name,
             Operations = operations.Length,
-            Unknown = history.Unknown,
+            UnknownCount = history.UnknownCount,
             Keys = keys.Length,
-            Violations = findings.All,
-            Figures = [$"{order.Writes.Length} known revisions", $"{order.Gaps.Count} others", $"{watches} watches"],
+            Violations = findings.Violations,
+            Statistics = [$"{order.Writes.Length} known revisions", $"{order.Gaps.Count} others", $"{watches} watches"],
         };
     }
 
     // A missing revision is one that no acknowledged write created. An unanswered write that was not matched to one may
     // have created any unmatched missing revision, unless a client had seen that revision before the write was sent.
     private static void MarkPossibleWrites(
-        StoreTable table, UnknownWrite[] unknown, RevisionOrder order, Observations observations)
+        StoreTable table, UnknownWrite[] unknownWrites, RevisionOrder order, Observations observations)
     {
-        long[] open = [.. order.Gaps.Where(g => observations.WriterOf(g) is null)];
-        long[] deadlines = [.. open.Select(order.Deadline)];
-        foreach (UnknownWrite write in unknown.Where(u => u.Revision == 0))
+        long[] unassignedGaps = [.. order.Gaps.Where(g => observations.WriterOf(g) is null)];
+        long[] deadlines = [.. unassignedGaps.Select(order.Deadline)];
+        foreach (UnknownWrite write in unknownWrites.Where(u => u.Revision == 0))
         {
-            int first = SetHistory.FirstNotBefore(deadlines, write.Invoked);
-            if (first == open.Length) { continue; }
-            foreach ((string key, string _) in write.Puts()) { table.MayChange(new KeySpan(key, null), open[first], isPut: true); }
-            foreach (KeySpan span in write.Deletes()) { table.MayChange(span, open[first], isPut: false); }
+            int first = SetHistory.LowerBound(deadlines, write.Invoked);
+            if (first == unassignedGaps.Length) { continue; }
+            foreach ((string key, string _) in write.Puts()) { table.MarkPossibleWrite(new KeySpan(key, null), unassignedGaps[first], isPut: true); }
+            foreach (KeySpan span in write.Deletes())
+            {
+                table.MarkPossibleWrite(span, unassignedGaps[first], isPut: false);
+            }
         }
     }
 }

@@ -16,7 +16,7 @@ internal sealed record EtcdOperation(HistoryOperation Source, EtcdRequest Reques
     public long Revision => Response?.Revision ?? 0;
 
     /// <summary>True if the operation changed the store, and thus created the revision in its response.</summary>
-    public bool Wrote => Response is { Wrote: true };
+    public bool CreatedRevision => Response is { HasChanges: true };
 
     /// <summary>True if the operation may write and its outcome is unknown.</summary>
     public bool IsUnknownWrite => Source.IsUnknown && Request.MayWrite;

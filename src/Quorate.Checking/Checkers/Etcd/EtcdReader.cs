@@ -4,7 +4,7 @@ namespace Quorate.Checking.Checkers.Etcd;
 internal static class EtcdReader
 {
     // The model has no rules for these fields, and would misjudge a request that uses one.
-    private static readonly string[] Unsupported =
+    private static readonly string[] UnsupportedFields =
     [
         "ignore_value", "ignore_lease", "sort_order", "sort_target", "fragment",
         "min_mod_revision", "max_mod_revision", "min_create_revision", "max_create_revision",
@@ -15,133 +15,138 @@ internal static class EtcdReader
 
     private static EtcdOperation Read(HistoryOperation source)
     {
-        var invoke = new JsonMembers(source.Invoke.Line, source.Invoke.Json);
-        EtcdRequest request = Request(invoke, source.Function, isNested: false);
+        var invoke = new JsonFields(source.Invoke.Line, source.Invoke.Json);
+        EtcdRequest request = ParseRequest(invoke, source.Function, isNested: false);
         EtcdResponse? response = source.Outcome == HistoryOutcome.Ok
-            ? Response(new JsonMembers(source.Completion!.Line, source.Completion.Json), request, isNested: false)
+            ? ParseResponse(new JsonFields(source.Completion!.Line, source.Completion.Json), request, isNested: false)
             : null;
         return new EtcdOperation(source, request, response);
     }
 
-    private static EtcdRequest Request(in JsonMembers json, string function, bool isNested)
+    private static EtcdRequest ParseRequest(in JsonFields json, string function, bool isNested)
     {
-        foreach (string name in Unsupported)
+        foreach (string name in UnsupportedFields)
         {
-            if (json.Has(name)) { throw json.Bad($"\"{name}\" is not known to the model etcd; leave such requests out of the history"); }
+            if (json.Has(name)) { throw json.Error($"\"{name}\" is not known to the model etcd; leave such requests out of the history"); }
         }
 
         return function switch
         {
-            "put" => new EtcdRequest.Put(json.Text("key"), json.Text("value"), json.Number("lease", 0), json.Flag("prev_kv")),
-            "delete" => new EtcdRequest.Delete(Span(json), json.Flag("prev_kv")),
+            "put" => new EtcdRequest.Put(json.GetString("key"), json.GetString("value"), json.GetInt64("lease", 0), json.GetFlag("prev_kv")),
+            "delete" => new EtcdRequest.Delete(ParseSpan(json), json.GetFlag("prev_kv")),
             "range" => new EtcdRequest.Range(
-                Span(json),
-                json.Number("limit", 0),
-                json.Number("revision", 0),
-                json.Flag("serializable"),
-                json.Flag("count_only"),
-                json.Flag("keys_only")),
+                ParseSpan(json),
+                json.GetInt64("limit", 0),
+                json.GetInt64("revision", 0),
+                json.GetFlag("serializable"),
+                json.GetFlag("count_only"),
+                json.GetFlag("keys_only")),
             "txn" => new EtcdRequest.Txn(
-                [.. json.List("compare", isOptional: true).Select(Compare)],
-                [.. json.List("success", isOptional: true).Select(Nested)],
-                [.. json.List("failure", isOptional: true).Select(Nested)]),
-            "compact" when !isNested => new EtcdRequest.Compact(json.Number("revision")),
-            "watch" when !isNested => Watch(json),
+                [.. json.GetObjects("compare", isOptional: true).Select(ParseCompare)],
+                [.. json.GetObjects("success", isOptional: true).Select(ParseNested)],
+                [.. json.GetObjects("failure", isOptional: true).Select(ParseNested)]),
+            "compact" when !isNested => new EtcdRequest.Compact(json.GetInt64("revision")),
+            "watch" when !isNested => ParseWatch(json),
             "watch-next" when !isNested => new EtcdRequest.WatchNext(),
-            _ => throw json.Bad(
+            _ => throw json.Error(
                 $"\"{function}\" is not an operation of the model etcd, which knows put, delete, range, txn, compact, watch and watch-next"),
         };
     }
 
-    private static EtcdRequest Nested(JsonMembers json) => Request(json, json.Text("f"), isNested: true);
+    private static EtcdRequest ParseNested(JsonFields json) => ParseRequest(json, json.GetString("f"), isNested: true);
 
-    private static EtcdRequest.Watch Watch(in JsonMembers json)
+    private static EtcdRequest.Watch ParseWatch(in JsonFields json)
     {
-        string[] filters = [.. json.Texts("filters")];
+        string[] filters = [.. json.GetStrings("filters")];
         return new EtcdRequest.Watch(
-            Span(json),
-            json.Number("start_revision", 0),
+            ParseSpan(json),
+            json.GetInt64("start_revision", 0),
             NoPut: filters.Contains("noput"),
             NoDelete: filters.Contains("nodelete"),
-            json.Flag("prev_kv"));
+            json.GetFlag("prev_kv"));
     }
 
-    private static EtcdRequest.Compare Compare(JsonMembers json)
+    private static EtcdRequest.Compare ParseCompare(JsonFields json)
     {
-        string target = json.Text("target");
-        string result = json.Text("result");
+        string target = json.GetString("target");
+        string result = json.GetString("result");
         if (target is not ("version" or "create" or "mod" or "value" or "lease"))
         {
-            throw json.Bad($"the target \"{target}\" must be version, create, mod, value or lease");
+            throw json.Error($"the target \"{target}\" must be version, create, mod, value or lease");
         }
 
-        if (result is not ("=" or "!=" or ">" or "<")) { throw json.Bad($"the result \"{result}\" must be =, !=, > or <"); }
+        if (result is not ("=" or "!=" or ">" or "<")) { throw json.Error($"the result \"{result}\" must be =, !=, > or <"); }
         return new EtcdRequest.Compare(
-            Span(json),
+            ParseSpan(json),
             target,
             result,
-            target == "value" ? 0 : json.Number("value"),
-            target == "value" ? json.Text("value") : "");
+            target == "value" ? 0 : json.GetInt64("value"),
+            target == "value" ? json.GetString("value") : "");
     }
 
-    private static KeySpan Span(in JsonMembers json) =>
-        new(json.Text("key"), json.Has("range_end") && json.Text("range_end") is { Length: > 0 } end ? end : null);
+    private static KeySpan ParseSpan(in JsonFields json) =>
+        new(json.GetString("key"),
+            json.Has("range_end") && json.GetString("range_end") is { Length: > 0 } end ? end : null);
 
-    private static EtcdResponse Response(in JsonMembers json, EtcdRequest request, bool isNested)
+    private static EtcdResponse ParseResponse(in JsonFields json, EtcdRequest request, bool isNested)
     {
-        long revision = isNested || request is EtcdRequest.Watch or EtcdRequest.WatchNext ? json.Number("revision", 0) : json.Number("revision");
+        long revision = isNested || request is EtcdRequest.Watch or EtcdRequest.WatchNext ? json.GetInt64("revision", 0) : json.GetInt64("revision");
         return request switch
         {
-            EtcdRequest.Put => new EtcdResponse.Put(revision, json.Has("prev_kv") ? Kv(json.Object("prev_kv")) : null),
+            EtcdRequest.Put =>
+                new EtcdResponse.Put(revision, json.Has("prev_kv") ? ParseKv(json.GetObject("prev_kv")) : null),
             EtcdRequest.Delete => new EtcdResponse.Delete(
-                revision, json.Number("deleted"), json.Has("prev_kvs") ? [.. json.List("prev_kvs").Select(Kv)] : null),
+                revision, json.GetInt64("deleted"),
+                json.Has("prev_kvs") ? [.. json.GetObjects("prev_kvs").Select(ParseKv)] : null),
             EtcdRequest.Range range => new EtcdResponse.Range(
                 revision,
-                [.. json.List("kvs", isOptional: range.CountOnly).Select(kv => range.KeysOnly ? KeyOnly(kv) : Kv(kv))],
-                json.Number("count", range.CountOnly ? null : -1),
-                json.Has("more") ? json.Flag("more") : null),
-            EtcdRequest.Txn txn => Txn(json, txn, revision),
+                [.. json.GetObjects("kvs", isOptional: range.CountOnly).Select(
+                    kv => range.KeysOnly ? ParseKeyOnly(kv) : ParseKv(kv))],
+                json.GetInt64("count", range.CountOnly ? null : -1),
+                json.Has("more") ? json.GetFlag("more") : null),
+            EtcdRequest.Txn txn => ParseTxn(json, txn, revision),
             EtcdRequest.Compact => new EtcdResponse.Compact(revision),
             EtcdRequest.Watch => new EtcdResponse.Watch(revision),
-            _ => WatchNext(json, revision),
+            _ => ParseWatchNext(json, revision),
         };
     }
 
-    private static EtcdResponse.Txn Txn(in JsonMembers json, EtcdRequest.Txn txn, long revision)
+    private static EtcdResponse.Txn ParseTxn(in JsonFields json, EtcdRequest.Txn txn, long revision)
     {
-        bool succeeded = json.RequiredFlag("succeeded");
-        EtcdRequest[] taken = succeeded ? txn.Success : txn.Failure;
-        JsonMembers[] parts = [.. json.List("responses", isOptional: taken.Length == 0)];
-        return parts.Length == taken.Length
-            ? new EtcdResponse.Txn(revision, succeeded, [.. parts.Zip(taken, (part, request) => Response(part, request, isNested: true))])
-            : throw json.Bad($"\"responses\" has {parts.Length} parts, and the list that was taken has {taken.Length} operations");
+        bool succeeded = json.GetRequiredFlag("succeeded");
+        EtcdRequest[] branch = succeeded ? txn.Success : txn.Failure;
+        JsonFields[] parts = [.. json.GetObjects("responses", isOptional: branch.Length == 0)];
+        return parts.Length == branch.Length
+            ? new EtcdResponse.Txn(revision, succeeded, [.. parts.Zip(branch, (part, request) => ParseResponse(part, request, isNested: true))])
+            : throw json.Error($"\"responses\" has {parts.Length} parts, and the list that was taken has {branch.Length} operations");
     }
 
-    private static EtcdResponse.WatchNext WatchNext(in JsonMembers json, long revision)
+    private static EtcdResponse.WatchNext ParseWatchNext(in JsonFields json, long revision)
     {
-        EtcdEvent[] events = [.. json.List("events", isOptional: true).Select(Event)];
-        bool isProgress = json.Flag("progress");
-        if (isProgress && (revision == 0 || events.Length > 0)) { throw json.Bad("a progress notice has a \"revision\" and no \"events\""); }
+        EtcdEvent[] events = [.. json.GetObjects("events", isOptional: true).Select(ParseEvent)];
+        bool isProgress = json.GetFlag("progress");
+        if (isProgress && (revision == 0 || events.Length > 0)) { throw json.Error("a progress notice has a \"revision\" and no \"events\""); }
         foreach (EtcdEvent e in events) { revision = Math.Max(revision, e.Kv.Mod); }
         return new EtcdResponse.WatchNext(revision, events, isProgress);
     }
 
-    private static EtcdEvent Event(JsonMembers json)
+    private static EtcdEvent ParseEvent(JsonFields json)
     {
-        string type = json.Text("type");
+        string type = json.GetString("type");
         return type switch
         {
-            "put" => new EtcdEvent(true, Kv(json), json.Has("prev_kv") ? Kv(json.Object("prev_kv")) : null),
+            "put" =>
+                new EtcdEvent(true, ParseKv(json), json.Has("prev_kv") ? ParseKv(json.GetObject("prev_kv")) : null),
             "delete" => new EtcdEvent(
                 false,
-                new EtcdKv(json.Text("key"), null, Create: 0, json.Number("mod"), Version: 0, Lease: 0),
-                json.Has("prev_kv") ? Kv(json.Object("prev_kv")) : null),
-            _ => throw json.Bad($"the event's type \"{type}\" must be put or delete"),
+                new EtcdKv(json.GetString("key"), null, Create: 0, json.GetInt64("mod"), Version: 0, Lease: 0),
+                json.Has("prev_kv") ? ParseKv(json.GetObject("prev_kv")) : null),
+            _ => throw json.Error($"the event's type \"{type}\" must be put or delete"),
         };
     }
 
-    private static EtcdKv Kv(JsonMembers json) => KeyOnly(json) with { Value = json.Text("value") };
+    private static EtcdKv ParseKv(JsonFields json) => ParseKeyOnly(json) with { Value = json.GetString("value") };
 
-    private static EtcdKv KeyOnly(JsonMembers json) => new(
-        json.Text("key"), null, json.Number("create"), json.Number("mod"), json.Number("version"), json.Number("lease", -1));
+    private static EtcdKv ParseKeyOnly(JsonFields json) => new(
+        json.GetString("key"), null, json.GetInt64("create"), json.GetInt64("mod"), json.GetInt64("version"), json.GetInt64("lease", -1));
 }

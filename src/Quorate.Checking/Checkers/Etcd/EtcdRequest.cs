@@ -50,11 +50,12 @@ internal abstract record EtcdRequest
     }
 
     /// <summary>
-    /// Opens a watch. If <paramref name="Start"/> is 0, it starts after the revision in the response.
+    /// Opens a watch. If <paramref name="StartRevision"/> is 0, it starts after the revision in the response.
     /// </summary>
-    public sealed record Watch(KeySpan Span, long Start, bool NoPut, bool NoDelete, bool PrevKv) : EtcdRequest
+    public sealed record Watch(KeySpan Span, long StartRevision, bool NoPut, bool NoDelete, bool PrevKv) : EtcdRequest
     {
-        public override string ToString() => $"watch {Span}" + (Start > 0 ? $" from revision {Start}" : "");
+        public override string ToString() =>
+            $"watch {Span}" + (StartRevision > 0 ? $" from revision {StartRevision}" : "");
     }
 
     /// <summary>Waits for the next response of the process's watch.</summary>
@@ -72,7 +73,7 @@ internal abstract record EtcdRequest
     public sealed record Compare(KeySpan Span, string Target, string Result, long Number, string Value)
     {
         /// <summary>Applies the operator to the result of comparing a key's field with the operand.</summary>
-        public bool Holds(int order) => Result switch { "=" => order == 0, "!=" => order != 0, ">" => order > 0, _ => order < 0 };
+        public bool IsSatisfiedBy(int comparison) => Result switch { "=" => comparison == 0, "!=" => comparison != 0, ">" => comparison > 0, _ => comparison < 0 };
 
         public override string ToString() => $"{Target} of {Span} {Result} {(Target == "value" ? Value : Number)}";
     }

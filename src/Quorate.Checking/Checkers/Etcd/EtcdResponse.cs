@@ -8,20 +8,20 @@ namespace Quorate.Checking.Checkers.Etcd;
 internal abstract record EtcdResponse(long Revision)
 {
     /// <summary>True if the response reports a change.</summary>
-    public virtual bool Wrote => false;
+    public virtual bool HasChanges => false;
 
     /// <summary>The response to a put.</summary>
     public sealed record Put(long Revision, EtcdKv? Prev) : EtcdResponse(Revision)
     {
-        public override bool Wrote => true;
+        public override bool HasChanges => true;
 
         public override string ToString() => $"revision {Revision}";
     }
 
-    /// <summary>The response to a delete. <paramref name="Prevs"/> is null unless requested.</summary>
-    public sealed record Delete(long Revision, long Deleted, EtcdKv[]? Prevs) : EtcdResponse(Revision)
+    /// <summary>The response to a delete. <paramref name="PrevKvs"/> is null unless requested.</summary>
+    public sealed record Delete(long Revision, long Deleted, EtcdKv[]? PrevKvs) : EtcdResponse(Revision)
     {
-        public override bool Wrote => Deleted > 0;
+        public override bool HasChanges => Deleted > 0;
 
         public override string ToString() => $"deleted {Deleted}, revision {Revision}";
     }
@@ -32,13 +32,13 @@ internal abstract record EtcdResponse(long Revision)
     /// </summary>
     public sealed record Range(long Revision, EtcdKv[] Kvs, long Count, bool? More) : EtcdResponse(Revision)
     {
-        public override string ToString() => $"[{EtcdKv.Listed(Kvs)}] at revision {Revision}";
+        public override string ToString() => $"[{EtcdKv.FormatList(Kvs)}] at revision {Revision}";
     }
 
     /// <summary>The response to a transaction, with one part for each operation of the branch taken.</summary>
-    public sealed record Txn(long Revision, bool Succeeded, EtcdResponse[] Parts) : EtcdResponse(Revision)
+    public sealed record Txn(long Revision, bool Succeeded, EtcdResponse[] Responses) : EtcdResponse(Revision)
     {
-        public override bool Wrote => Parts.Any(p => p.Wrote);
+        public override bool HasChanges => Responses.Any(p => p.HasChanges);
 
         public override string ToString() => $"{(Succeeded ? "then" : "else")}, revision {Revision}";
     }
@@ -76,7 +76,7 @@ internal sealed record EtcdKv(string Key, string? Value, long Create, long Mod, 
     public override string ToString() => $"{Key} = {Value ?? "?"} (create {Create}, mod {Mod}, version {Version})";
 
     /// <summary>Formats the first five items of a list.</summary>
-    public static string Listed(EtcdKv[] kvs) =>
+    public static string FormatList(EtcdKv[] kvs) =>
         string.Join(", ", kvs.Take(5).Select(k => $"{k.Key} = {k.Value ?? "?"} (mod {k.Mod})")) + (kvs.Length > 5 ? $", ... ({kvs.Length})" : "");
 }
 

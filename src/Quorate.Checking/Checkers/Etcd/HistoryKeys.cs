@@ -4,7 +4,7 @@ namespace Quorate.Checking.Checkers.Etcd;
 internal static class HistoryKeys
 {
     /// <summary>Returns the distinct keys, sorted by code unit.</summary>
-    public static string[] Of(EtcdOperation[] operations)
+    public static string[] Collect(EtcdOperation[] operations)
     {
         var keys = new HashSet<string>();
         foreach (EtcdOperation operation in operations)
@@ -41,14 +41,14 @@ internal static class HistoryKeys
             case EtcdResponse.Put { Prev: { } prev }:
                 keys.Add(prev.Key);
                 break;
-            case EtcdResponse.Delete { Prevs: { } prevs }:
+            case EtcdResponse.Delete { PrevKvs: { } prevs }:
                 foreach (EtcdKv kv in prevs) { keys.Add(kv.Key); }
                 break;
             case EtcdResponse.Range range:
                 foreach (EtcdKv kv in range.Kvs) { keys.Add(kv.Key); }
                 break;
             case EtcdResponse.Txn txn:
-                foreach (EtcdResponse part in txn.Parts) { Add(part, keys); }
+                foreach (EtcdResponse part in txn.Responses) { Add(part, keys); }
                 break;
             case EtcdResponse.WatchNext watch:
                 foreach (EtcdEvent e in watch.Events)

@@ -5,7 +5,7 @@ namespace Quorate.Checking.Checkers.Etcd;
 /// <param name="End">Null for a single key. "\0" for a range without an upper bound.</param>
 internal readonly record struct KeySpan(string Key, string? End)
 {
-    private const string Open = "\0";
+    private const string Unbounded = "\0";
 
     /// <summary>True if the span is a single key.</summary>
     public bool IsSingle => End is null;
@@ -14,28 +14,28 @@ internal readonly record struct KeySpan(string Key, string? End)
     public bool Contains(string key) => End switch
     {
         null => key == Key,
-        Open => string.CompareOrdinal(key, Key) >= 0,
+        Unbounded => string.CompareOrdinal(key, Key) >= 0,
         _ => string.CompareOrdinal(key, Key) >= 0 && string.CompareOrdinal(key, End) < 0,
     };
 
     /// <summary>Returns the index range [From, To) of the keys that are in the span.</summary>
     /// <param name="keys">Sorted by code unit, without duplicates.</param>
-    public (int From, int To) Among(string[] keys)
+    public (int From, int To) IndexRangeIn(string[] keys)
     {
-        int from = Find(keys, Key);
+        int from = LowerBound(keys, Key);
         int to = End switch
         {
             null => from < keys.Length && keys[from] == Key ? from + 1 : from,
-            Open => keys.Length,
-            _ => Math.Max(from, Find(keys, End)),
+            Unbounded => keys.Length,
+            _ => Math.Max(from, LowerBound(keys, End)),
         };
         return (from, to);
     }
 
     /// <inheritdoc/>
-    public override string ToString() => End switch { null => Key, Open => $"{Key}..", _ => $"{Key}..{End}" };
+    public override string ToString() => End switch { null => Key, Unbounded => $"{Key}..", _ => $"{Key}..{End}" };
 
-    private static int Find(string[] keys, string key)
+    private static int LowerBound(string[] keys, string key)
     {
         int found = Array.BinarySearch(keys, key, StringComparer.Ordinal);
         return found >= 0 ? found : ~found;

@@ -4,9 +4,9 @@ namespace Quorate.Checking.Checkers.Etcd;
 /// An observed effect on one key of a missing revision, which is a revision that no acknowledged write created.
 /// </summary>
 /// <param name="Kv">The version, or null if the key was deleted.</param>
-/// <param name="By">The operation that observed it.</param>
+/// <param name="Observer">The operation that observed it.</param>
 /// <param name="IsPutAndDelete">True if the revision both set and deleted the key, in an unknown order.</param>
-internal sealed record Observation(EtcdKv? Kv, EtcdOperation By, bool IsPutAndDelete = false);
+internal sealed record Observation(EtcdKv? Kv, EtcdOperation Observer, bool IsPutAndDelete = false);
 
 /// <summary>
 /// Infers the effects of the missing revisions from all observed versions and events, and assigns those revisions to
@@ -30,7 +30,7 @@ internal sealed class Observations
     }
 
     /// <summary>The keys that a missing revision is known to have changed, in order.</summary>
-    public IReadOnlyDictionary<string, Observation> At(long gap) => _byRevision[gap];
+    public IReadOnlyDictionary<string, Observation> EffectsAt(long gap) => _byRevision[gap];
 
     /// <summary>Returns the write assigned to a missing revision, or null if none could be identified.</summary>
     public UnknownWrite? WriterOf(long gap) => _writers.GetValueOrDefault(gap);
@@ -38,19 +38,19 @@ internal sealed class Observations
     /// <summary>
     /// Assigns each missing revision with observed effects to a write, if exactly one write can have created it.
     /// </summary>
-    public void AssignRevisions(UnknownWrite[] unknown, RevisionOrder order, Findings findings)
+    public void AssignRevisions(UnknownWrite[] unknownWrites, RevisionOrder order, Findings findings)
     {
         var candidates = new SortedDictionary<long, List<UnknownWrite>>();
-        ILookup<(string, string), UnknownWrite> writersByValue = unknown.SelectMany(u => u.Puts().Distinct().Select(p => (p, u))).ToLookup(x => x.p, x => x.u);
+        ILookup<(string, string), UnknownWrite> writersByValue = unknownWrites.SelectMany(u => u.Puts().Distinct().Select(p => (p, u))).ToLookup(x => x.p, x => x.u);
         foreach (long gap in order.Gaps)
         {
-            SortedDictionary<string, Observation> seen = _byRevision[gap];
-            if (seen.Count == 0) { continue; }
-            (string first, Observation? put) = seen.FirstOrDefault(s => s.Value.Kv?.Value is not null);
-            IEnumerable<UnknownWrite> pool = put is null ? unknown : writersByValue[(first, put.Kv!.Value!)];
+            SortedDictionary<string, Observation> observed = _byRevision[gap];
+            if (observed.Count == 0) { continue; }
+            (string first, Observation? put) = observed.FirstOrDefault(s => s.Value.Kv?.Value is not null);
+            IEnumerable<UnknownWrite> pool = put is null ? unknownWrites : writersByValue[(first, put.Kv!.Value!)];
             long deadline = order.Deadline(gap);
-            List<UnknownWrite> possible = [.. pool.Where(u => u.Invoked <= deadline && seen.All(s => CanHaveDone(u, s.Key, s.Value)))];
-            if (possible.Count == 0) { Report(gap, seen, findings); }
+            List<UnknownWrite> possible = [.. pool.Where(u => u.Invoked <= deadline && observed.All(s => CouldProduce(u, s.Key, s.Value)))];
+            if (possible.Count == 0) { ReportUnexplained(gap, observed, findings); }
             candidates.Add(gap, possible);
         }
 
@@ -65,7 +65,7 @@ internal sealed class Observations
                 candidates.Remove(gap);
                 if (writer.Revision != 0)
                 {
-                    Report(gap, _byRevision[gap], findings);
+                    ReportUnexplained(gap, _byRevision[gap], findings);
                     continue;
                 }
 
@@ -74,19 +74,20 @@ internal sealed class Observations
             }
 
             foreach (List<UnknownWrite> possible in candidates.Values) { possible.RemoveAll(u => u.Revision != 0); }
-            foreach ((long gap, List<UnknownWrite> possible) in candidates.Where(c => c.Value.Count == 0)) { Report(gap, _byRevision[gap], findings); }
+            foreach ((long gap, List<UnknownWrite> possible) in candidates.Where(c => c.Value.Count == 0)) { ReportUnexplained(gap, _byRevision[gap], findings); }
         }
     }
 
-    private static bool CanHaveDone(UnknownWrite write, string key, Observation seen) =>
-        (seen.Kv is null || write.MayPut(key, seen.Kv.Value)) && ((seen.Kv is not null && !seen.IsPutAndDelete) || write.MayDelete(key));
+    private static bool CouldProduce(UnknownWrite write, string key, Observation observed) =>
+        (observed.Kv is null || write.MayPut(key, observed.Kv.Value)) && ((observed.Kv is not null && !observed.IsPutAndDelete) || write.MayDelete(key));
 
-    private static void Report(long gap, SortedDictionary<string, Observation> seen, Findings findings) => findings.Add(
+    private static void ReportUnexplained(
+        long gap, SortedDictionary<string, Observation> observed, Findings findings) => findings.Add(
         "change nobody asked for",
-        $"Revision {gap} was seen to have " + string.Join(" and ", seen.Take(3).Select(s =>
+        $"Revision {gap} was seen to have " + string.Join(" and ", observed.Take(3).Select(s =>
             s.Value.Kv is null ? $"deleted {s.Key}" : $"set {s.Key} to {s.Value.Kv.Value ?? "a value"}"))
         + ", but no answered change has this revision, and no unanswered one (that is not another revision already) can have done it.",
-        [.. seen.Values.Take(3).Select(s => s.By)]);
+        [.. observed.Values.Take(3).Select(s => s.Observer)]);
 
     private void Collect(EtcdResponse response, EtcdOperation observer)
     {
@@ -95,14 +96,14 @@ internal sealed class Observations
             case EtcdResponse.Put { Prev: { } prev }:
                 Collect(prev, observer);
                 break;
-            case EtcdResponse.Delete { Prevs: { } prevs }:
+            case EtcdResponse.Delete { PrevKvs: { } prevs }:
                 foreach (EtcdKv kv in prevs) { Collect(kv, observer); }
                 break;
             case EtcdResponse.Range range:
                 foreach (EtcdKv kv in range.Kvs) { Collect(kv, observer); }
                 break;
             case EtcdResponse.Txn txn:
-                foreach (EtcdResponse part in txn.Parts) { Collect(part, observer); }
+                foreach (EtcdResponse part in txn.Responses) { Collect(part, observer); }
                 break;
             case EtcdResponse.WatchNext watch:
                 foreach (EtcdEvent e in watch.Events) { Collect(e, observer); }
@@ -116,9 +117,9 @@ internal sealed class Observations
     {
         if (e.Prev is not null) { Collect(e.Prev, observer); }
         if (e.IsPut) { Collect(e.Kv, observer); }
-        else if (_byRevision.TryGetValue(e.Kv.Mod, out SortedDictionary<string, Observation>? seen))
+        else if (_byRevision.TryGetValue(e.Kv.Mod, out SortedDictionary<string, Observation>? observed))
         {
-            seen[e.Kv.Key] = seen.TryGetValue(e.Kv.Key, out Observation? before) && before.Kv is not null
+            observed[e.Kv.Key] = observed.TryGetValue(e.Kv.Key, out Observation? before) && before.Kv is not null
                 ? before with { IsPutAndDelete = true }
                 : new Observation(null, observer);
         }
@@ -126,9 +127,9 @@ internal sealed class Observations
 
     private void Collect(EtcdKv kv, EtcdOperation observer)
     {
-        if (_byRevision.TryGetValue(kv.Mod, out SortedDictionary<string, Observation>? seen))
+        if (_byRevision.TryGetValue(kv.Mod, out SortedDictionary<string, Observation>? observed))
         {
-            Record(seen, kv, observer);
+            Record(observed, kv, observer);
         }
 
         // The version that created the key must have existed, even if no client observed it.
@@ -139,13 +140,16 @@ internal sealed class Observations
         }
     }
 
-    private static void Record(SortedDictionary<string, Observation> seen, EtcdKv kv, EtcdOperation observer)
+    private static void Record(SortedDictionary<string, Observation> observed, EtcdKv kv, EtcdOperation observer)
     {
-        if (!seen.TryGetValue(kv.Key, out Observation? before)) { seen.Add(kv.Key, new Observation(kv, observer)); }
-        else if (before.Kv is null) { seen[kv.Key] = new Observation(kv, observer, IsPutAndDelete: true); }
+        if (!observed.TryGetValue(kv.Key, out Observation? before))
+        {
+            observed.Add(kv.Key, new Observation(kv, observer));
+        }
+        else if (before.Kv is null) { observed[kv.Key] = new Observation(kv, observer, IsPutAndDelete: true); }
         else if (before.Kv.Value is null && kv.Value is not null)
         {
-            seen[kv.Key] = before with { Kv = kv, By = observer };
+            observed[kv.Key] = before with { Kv = kv, Observer = observer };
         }
     }
 }

@@ -21,8 +21,8 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
         if (range.CountOnly)
         {
             if (response.Kvs.Length > 0) { findings.Add("wrong keys", "A range that asked for a count only was answered with keys.", op); }
-            (int from, int to) = range.Span.Among(table.Keys);
-            Count(from, to, ref min, ref max);
+            (int from, int to) = range.Span.IndexRangeIn(table.Keys);
+            AddCountBounds(from, to, ref min, ref max);
         }
         else
         {
@@ -32,9 +32,13 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
                 return;
             }
 
-            if (!CheckKeys(op, range.Span, response.Kvs, range.Limit, revision, out int rest, out int end)) { return; }
+            if (!CheckKeys(op, range.Span, response.Kvs, range.Limit, revision, out int keyIndex, out int end))
+            {
+                return;
+            }
+
             (min, max) = (response.Kvs.Length, response.Kvs.Length);
-            Count(rest, end, ref min, ref max);
+            AddCountBounds(keyIndex, end, ref min, ref max);
         }
 
         if (response.Count >= 0 && (response.Count < min || response.Count > max))
@@ -57,16 +61,16 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
     public void CheckDelete(EtcdOperation op, EtcdRequest.Delete delete, EtcdResponse.Delete response)
     {
         (long min, long max) = (0, 0);
-        (int from, int to) = delete.Span.Among(table.Keys);
-        Count(from, to, ref min, ref max);
+        (int from, int to) = delete.Span.IndexRangeIn(table.Keys);
+        AddCountBounds(from, to, ref min, ref max);
         if (response.Deleted < min || response.Deleted > max)
         {
             findings.Add(
                 "wrong delete count",
                 $"A delete says that it deleted {response.Deleted} keys; there were {(min == max ? $"{min}" : $"{min} to {max}")}.",
-                [op, .. Writers(from, to)]);
+                [op, .. WritersOf(from, to)]);
         }
-        else if (delete.PrevKv && response.Prevs is { } prevs && CheckKeys(op, delete.Span, prevs, limit: 0, op.Revision, out _, out _)
+        else if (delete.PrevKv && response.PrevKvs is { } prevs && CheckKeys(op, delete.Span, prevs, limit: 0, op.Revision, out _, out _)
             && prevs.Length != response.Deleted)
         {
             findings.Add("wrong delete count", $"A delete says that it deleted {response.Deleted} keys, and lists {prevs.Length}.", op);
@@ -89,13 +93,13 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
     /// </summary>
     public void CheckConditions(EtcdOperation op, EtcdRequest.Txn txn, EtcdResponse.Txn response)
     {
-        if (Holds(txn) is { } holds && holds != response.Succeeded)
+        if (Evaluate(txn) is { } holds && holds != response.Succeeded)
         {
             List<EtcdOperation?> writers = [op];
             foreach (EtcdRequest.Compare compare in txn.Compares)
             {
-                (int from, int to) = compare.Span.Among(table.Keys);
-                writers.AddRange(Writers(from, to));
+                (int from, int to) = compare.Span.IndexRangeIn(table.Keys);
+                writers.AddRange(WritersOf(from, to));
             }
 
             findings.Add(
@@ -104,20 +108,23 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
                 [.. writers.Take(4)]);
         }
 
-        EtcdRequest[] taken = response.Succeeded ? txn.Success : txn.Failure;
-        for (int i = 0; i < taken.Length; i++)
+        EtcdRequest[] branch = response.Succeeded ? txn.Success : txn.Failure;
+        for (int i = 0; i < branch.Length; i++)
         {
-            if (taken[i] is EtcdRequest.Txn inner) { CheckConditions(op, inner, (EtcdResponse.Txn)response.Parts[i]); }
+            if (branch[i] is EtcdRequest.Txn inner)
+            {
+                CheckConditions(op, inner, (EtcdResponse.Txn)response.Responses[i]);
+            }
         }
     }
 
     /// <summary>Evaluates a transaction's conditions. Returns null if the result is uncertain.</summary>
-    public bool? Holds(EtcdRequest.Txn txn)
+    public bool? Evaluate(EtcdRequest.Txn txn)
     {
         bool isKnown = true;
         foreach (EtcdRequest.Compare compare in txn.Compares)
         {
-            bool? holds = Holds(compare);
+            bool? holds = Evaluate(compare);
             if (holds == false) { return false; }
             isKnown &= holds is not null;
         }
@@ -128,39 +135,39 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
     /// <summary>
     /// Reports that the observed effects of a transaction that got no response belong to the wrong branch.
     /// </summary>
-    public void ReportBranch(EtcdOperation op, long revision, bool holds, EtcdOperation seenBy) => findings.Add(
+    public void ReportWrongBranch(EtcdOperation op, long revision, bool holds, EtcdOperation observer) => findings.Add(
         "wrong branch",
         $"A transaction without an answer was seen to have made revision {revision}. Its conditions {(holds ? "held" : "did not hold")} in the "
         + "store just before, but what was seen is of the list for the other case.",
         op,
-        seenBy);
+        observer);
 
     // Compares the returned keys with the keys of the span. Returns false if it reported a violation. Otherwise
     // [keyIndex, end) are the table indexes that were not examined because the limit was reached.
-    private bool CheckKeys(EtcdOperation op, KeySpan span, EtcdKv[] kvs, long limit, long revision, out int rest, out int end)
+    private bool CheckKeys(EtcdOperation op, KeySpan span, EtcdKv[] kvs, long limit, long revision, out int keyIndex, out int end)
     {
-        (rest, end) = span.Among(table.Keys);
+        (keyIndex, end) = span.IndexRangeIn(table.Keys);
         int next = 0;
-        for (; rest < end; rest++)
+        for (; keyIndex < end; keyIndex++)
         {
             if (limit > 0 && next == limit) { break; }
-            if (next < kvs.Length && kvs[next].Key == table.Keys[rest])
+            if (next < kvs.Length && kvs[next].Key == table.Keys[keyIndex])
             {
-                if (!CheckVersion(op, rest, kvs[next], revision)) { return false; }
+                if (!CheckVersion(op, keyIndex, kvs[next], revision)) { return false; }
                 next++;
             }
-            else if (table.IsCertainlyPresent(rest))
+            else if (table.IsCertainlyPresent(keyIndex))
             {
-                if (next < kvs.Length && !IsInOrder(op, span, kvs)) { return false; }
-                ReportMissing(op, rest, revision);
+                if (next < kvs.Length && !CheckKeyOrder(op, span, kvs)) { return false; }
+                ReportMissing(op, keyIndex, revision);
                 return false;
             }
         }
 
-        return next == kvs.Length || IsInOrder(op, span, kvs);
+        return next == kvs.Length || CheckKeyOrder(op, span, kvs);
     }
 
-    private bool IsInOrder(EtcdOperation op, KeySpan span, EtcdKv[] kvs)
+    private bool CheckKeyOrder(EtcdOperation op, KeySpan span, EtcdKv[] kvs)
     {
         for (int i = 0; i < kvs.Length; i++)
         {
@@ -180,45 +187,45 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
         return true;
     }
 
-    private bool CheckVersion(EtcdOperation op, int key, EtcdKv seen, long revision)
+    private bool CheckVersion(EtcdOperation op, int key, EtcdKv observed, long revision)
     {
         KeyVersion known = table[key];
-        if (seen.Mod > revision)
+        if (observed.Mod > revision)
         {
-            findings.Add("version of the future", $"{seen} was in the store at revision {revision}, before it was made.", op);
+            findings.Add("version of the future", $"{observed} was in the store at revision {revision}, before it was made.", op);
             return false;
         }
 
-        if (seen.Mod == known.Since && known.IsPresent)
+        if (observed.Mod == known.ModRevision && known.IsPresent)
         {
-            if (known.Differs(seen) is not { } difference) { return true; }
-            findings.Add("wrong version", $"{table.Keys[key]} of revision {seen.Mod} was seen with {difference}.", known.By, op);
+            if (known.MergeObservation(observed) is not { } difference) { return true; }
+            findings.Add("wrong version", $"{table.Keys[key]} of revision {observed.Mod} was seen with {difference}.", known.Writer, op);
             return false;
         }
 
-        if (seen.Mod < known.Since)
+        if (observed.Mod < known.ModRevision)
         {
             findings.Add(
                 known.IsPresent ? "old version" : "deleted key",
-                $"{seen} was in the store at revision {revision}, but revision {known.Since} {(known.IsPresent ? "set" : "deleted")} {table.Keys[key]}.",
-                known.By,
+                $"{observed} was in the store at revision {revision}, but revision {known.ModRevision} {(known.IsPresent ? "set" : "deleted")} {table.Keys[key]}.",
+                known.Writer,
                 op);
             return false;
         }
 
-        if (table.MayBePutSince(key, seen.Mod)) { return true; }
-        findings.Add("version nobody made", $"{seen} was in the store at revision {revision}, but revision {seen.Mod} did not set {seen.Key}.", op);
+        if (table.MayBePutSince(key, observed.Mod)) { return true; }
+        findings.Add("version nobody made", $"{observed} was in the store at revision {revision}, but revision {observed.Mod} did not set {observed.Key}.", op);
         return false;
     }
 
     private void ReportMissing(EtcdOperation op, int key, long revision) => findings.Add(
         "missing key",
-        $"{table.Keys[key]} was not in the store at revision {revision}, but revision {table[key].Since} had set it and nothing had deleted it.",
-        table[key].By,
+        $"{table.Keys[key]} was not in the store at revision {revision}, but revision {table[key].ModRevision} had set it and nothing had deleted it.",
+        table[key].Writer,
         op);
 
     // Adds the keys of an index range that certainly exist to min, and those that may exist to max.
-    private void Count(int from, int to, ref long min, ref long max)
+    private void AddCountBounds(int from, int to, ref long min, ref long max)
     {
         for (int key = from; key < to; key++)
         {
@@ -227,16 +234,16 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
         }
     }
 
-    private IEnumerable<EtcdOperation?> Writers(int from, int to) => Enumerable.Range(from, to - from).Select(k => table[k].By).Where(b => b is not null).Take(3);
+    private IEnumerable<EtcdOperation?> WritersOf(int from, int to) => Enumerable.Range(from, to - from).Select(k => table[k].Writer).Where(b => b is not null).Take(3);
 
-    private bool? Holds(EtcdRequest.Compare compare)
+    private bool? Evaluate(EtcdRequest.Compare compare)
     {
-        (int from, int to) = compare.Span.Among(table.Keys);
+        (int from, int to) = compare.Span.IndexRangeIn(table.Keys);
         bool isKnown = true;
         bool hasKeys = false;
         for (int key = from; key < to; key++)
         {
-            if (table.Certain(key) is not { } version)
+            if (table.VersionIfCertain(key) is not { } version)
             {
                 isKnown = false;
                 continue;
@@ -244,21 +251,24 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
 
             if (!version.IsPresent) { continue; }
             hasKeys = true;
-            bool? holds = Holds(compare, version);
+            bool? holds = Evaluate(compare, version);
             if (holds == false) { return false; }
             isKnown &= holds is not null;
         }
 
         if (!isKnown) { return null; }
-        return hasKeys || (compare.Target != "value" && compare.Holds(0L.CompareTo(compare.Number)));
+        return hasKeys || (compare.Target != "value" && compare.IsSatisfiedBy(0L.CompareTo(compare.Number)));
     }
 
-    private static bool? Holds(EtcdRequest.Compare compare, KeyVersion version) => compare.Target switch
+    private static bool? Evaluate(EtcdRequest.Compare compare, KeyVersion version) => compare.Target switch
     {
-        "value" => version.Value is null ? null : compare.Holds(string.CompareOrdinal(version.Value, compare.Value)),
-        "mod" => compare.Holds(version.Since.CompareTo(compare.Number)),
-        "create" => version.Create == 0 ? null : compare.Holds(version.Create.CompareTo(compare.Number)),
-        "version" => version.Version == 0 ? null : compare.Holds(version.Version.CompareTo(compare.Number)),
-        _ => version.Lease < 0 ? null : compare.Holds(version.Lease.CompareTo(compare.Number)),
+        "value" =>
+            version.Value is null ? null : compare.IsSatisfiedBy(string.CompareOrdinal(version.Value, compare.Value)),
+        "mod" => compare.IsSatisfiedBy(version.ModRevision.CompareTo(compare.Number)),
+        "create" => version.CreateRevision == 0
+            ? null
+            : compare.IsSatisfiedBy(version.CreateRevision.CompareTo(compare.Number)),
+        "version" => version.Version == 0 ? null : compare.IsSatisfiedBy(version.Version.CompareTo(compare.Number)),
+        _ => version.Lease < 0 ? null : compare.IsSatisfiedBy(version.Lease.CompareTo(compare.Number)),
     };
 }

@@ -14,7 +14,7 @@ namespace Quorate.Checking.Checkers.Etcd;
 internal sealed class RevisionOrder
 {
     /// <summary>The revision of an empty store.</summary>
-    public const long Empty = 1;
+    public const long InitialRevision = 1;
 
     private readonly Findings _findings;
     private readonly EtcdOperation[] _byRevision;
@@ -27,12 +27,12 @@ internal sealed class RevisionOrder
     public RevisionOrder(EtcdOperation[] operations, Findings findings)
     {
         _findings = findings;
-        if (operations.FirstOrDefault(o => o is { Response: not null, Revision: < Empty, Request: not (EtcdRequest.Watch or EtcdRequest.WatchNext) }) is { } early)
+        if (operations.FirstOrDefault(o => o is { Response: not null, Revision: < InitialRevision, Request: not (EtcdRequest.Watch or EtcdRequest.WatchNext) }) is { } tooLow)
         {
-            findings.Add("revision too small", $"An answer names revision {early.Revision}; an empty store is at {Empty}, and nothing is before it.", early);
+            findings.Add("revision too small", $"An answer names revision {tooLow.Revision}; an empty store is at {InitialRevision}, and nothing is before it.", tooLow);
         }
 
-        Writes = [.. operations.Where(o => o.Wrote).OrderBy(o => o.Revision).ThenBy(o => o.Invoked)];
+        Writes = [.. operations.Where(o => o.CreatedRevision).OrderBy(o => o.Revision).ThenBy(o => o.Invoked)];
         _byRevision = [.. operations.Where(o => o.Revision > 0).OrderBy(o => o.Revision)];
         _firstObserver = new EtcdOperation[_byRevision.Length];
         for (int i = _byRevision.Length - 1; i >= 0; i--)
@@ -59,7 +59,7 @@ internal sealed class RevisionOrder
     public void Check(IEnumerable<long> unanswered)
     {
         CheckUnique();
-        if (_findings.All.Count > 0) { return; }
+        if (_findings.Violations.Count > 0) { return; }
         CheckGaps([.. unanswered.Order()]);
         CheckRealTime();
     }
@@ -69,9 +69,9 @@ internal sealed class RevisionOrder
         for (int i = 0; i < Writes.Length; i++)
         {
             EtcdOperation write = Writes[i];
-            if (write.Revision == Empty)
+            if (write.Revision == InitialRevision)
             {
-                _findings.Add("revision too small", $"A change is said to be revision {write.Revision}, which is the empty store; the first is {Empty + 1}.", write);
+                _findings.Add("revision too small", $"A change is said to be revision {write.Revision}, which is the empty store; the first is {InitialRevision + 1}.", write);
             }
 
             if (i > 0 && Writes[i - 1].Revision == write.Revision)
@@ -87,11 +87,12 @@ internal sealed class RevisionOrder
 
     private void CheckGaps(long[] unanswered)
     {
-        long known = Empty;
+        long lastRevision = InitialRevision;
         int eligible = 0;
         foreach (EtcdOperation reported in Writes.Concat(_byRevision.TakeLast(1)))
         {
-            for (long gap = known + 1; gap < reported.Revision || (gap == reported.Revision && !reported.Wrote); gap++)
+            for (long gap = lastRevision + 1; gap < reported.Revision
+                || (gap == reported.Revision && !reported.CreatedRevision); gap++)
             {
                 long deadline = Deadline(gap);
                 while (eligible < unanswered.Length && unanswered[eligible] <= deadline) { eligible++; }
@@ -107,7 +108,7 @@ internal sealed class RevisionOrder
                 }
             }
 
-            known = Math.Max(known, reported.Revision);
+            lastRevision = Math.Max(lastRevision, reported.Revision);
         }
     }
 
@@ -126,7 +127,7 @@ internal sealed class RevisionOrder
             }
 
             if (newest is null) { continue; }
-            if (operation.Wrote && operation.Revision <= newest.Revision)
+            if (operation.CreatedRevision && operation.Revision <= newest.Revision)
             {
                 _findings.Add(
                     "revision goes back",

@@ -49,13 +49,13 @@ internal sealed class StoreReplay
 
     private void Enqueue(EtcdOperation operation, EtcdResponse response)
     {
-        if (!operation.Wrote && operation.Request is (EtcdRequest.Range { Revision: 0 } or EtcdRequest.Txn or EtcdRequest.Delete))
+        if (!operation.CreatedRevision && operation.Request is (EtcdRequest.Range { Revision: 0 } or EtcdRequest.Txn or EtcdRequest.Delete))
         {
             _reads.Enqueue((operation, operation.Request, response), (operation.Revision, operation.Invoked));
         }
 
         // A historical read in a transaction cannot see the revision that the transaction creates.
-        EnqueueHistorical(operation, operation.Request, response, operation.Wrote ? operation.Revision - 1 : operation.Revision);
+        EnqueueHistorical(operation, operation.Request, response, operation.CreatedRevision ? operation.Revision - 1 : operation.Revision);
     }
 
     // A historical read is checked at the revision that it requested.
@@ -67,8 +67,8 @@ internal sealed class StoreReplay
         }
         else if (response is EtcdResponse.Txn txn)
         {
-            EtcdRequest[] taken = Taken((EtcdRequest.Txn)request, txn.Succeeded);
-            for (int i = 0; i < taken.Length; i++) { EnqueueHistorical(op, taken[i], txn.Parts[i], newest); }
+            EtcdRequest[] branch = BranchOf((EtcdRequest.Txn)request, txn.Succeeded);
+            for (int i = 0; i < branch.Length; i++) { EnqueueHistorical(op, branch[i], txn.Responses[i], newest); }
         }
     }
 
@@ -93,23 +93,23 @@ internal sealed class StoreReplay
         switch (request)
         {
             case EtcdRequest.Put put:
-                int key = Index(put.Key);
+                int key = IndexOf(put.Key);
                 if (put.PrevKv) { _rules.CheckPrevious(op, key, ((EtcdResponse.Put)response).Prev); }
                 _table.Put(key, revision, put.Value, put.Lease, op);
                 break;
             case EtcdRequest.Delete delete:
                 _rules.CheckDelete(op, delete, (EtcdResponse.Delete)response);
-                if (op.Wrote) { Delete(delete.Span, revision, op); }
+                if (op.CreatedRevision) { Delete(delete.Span, revision, op); }
                 break;
             case EtcdRequest.Range range:
                 _rules.CheckRange(op, range, (EtcdResponse.Range)response, revision);
                 break;
             case EtcdRequest.Txn txn:
-                EtcdResponse.Txn answer = (EtcdResponse.Txn)response;
-                EtcdRequest[] taken = Taken(txn, answer.Succeeded);
-                for (int i = 0; i < taken.Length; i++)
+                EtcdResponse.Txn txnResponse = (EtcdResponse.Txn)response;
+                EtcdRequest[] branch = BranchOf(txn, txnResponse.Succeeded);
+                for (int i = 0; i < branch.Length; i++)
                 {
-                    if (taken[i] is not EtcdRequest.Range { Revision: > 0 }) { Run(op, taken[i], answer.Parts[i], revision); }
+                    if (branch[i] is not EtcdRequest.Range { Revision: > 0 }) { Run(op, branch[i], txnResponse.Responses[i], revision); }
                 }
 
                 break;
@@ -122,30 +122,30 @@ internal sealed class StoreReplay
     private void ReplayGap(long gap)
     {
         CheckReadsBefore(gap);
-        IReadOnlyDictionary<string, Observation> seen = _observations.At(gap);
+        IReadOnlyDictionary<string, Observation> observed = _observations.EffectsAt(gap);
         switch (_observations.WriterOf(gap))
         {
             case null:
-                ApplyObserved(gap, seen, op: null);
+                ApplyObserved(gap, observed, op: null);
                 _table.PassUnassignedGap(gap);
                 break;
             case UnknownWrite.Request { Operation: { Request: EtcdRequest.Txn txn } operation }:
-                bool? holds = _rules.Holds(txn);
-                bool couldThen = CanHaveDone(txn.Success, seen);
-                bool couldElse = CanHaveDone(txn.Failure, seen);
-                if (holds is { } result && !(result ? couldThen : couldElse)) { _rules.ReportBranch(operation, gap, result, seen.Values.First().By); }
-                EtcdRequest[]? taken = holds is { } known ? Taken(txn, known) : couldThen == couldElse ? null : Taken(txn, couldThen);
-                if (taken is null || taken.Any(t => t is EtcdRequest.Txn)) { ApplyPartlyKnown(operation.Request, gap, seen, operation); }
-                else { RunUnanswered(taken, gap, operation); }
+                bool? holds = _rules.Evaluate(txn);
+                bool successFits = CouldProduce(txn.Success, observed);
+                bool failureFits = CouldProduce(txn.Failure, observed);
+                if (holds is { } result && !(result ? successFits : failureFits)) { _rules.ReportWrongBranch(operation, gap, result, observed.Values.First().Observer); }
+                EtcdRequest[]? branch = holds is { } known ? BranchOf(txn, known) : successFits == failureFits ? null : BranchOf(txn, successFits);
+                if (branch is null || branch.Any(t => t is EtcdRequest.Txn)) { ApplyPartlyKnown(operation.Request, gap, observed, operation); }
+                else { ApplyUnknownWrite(branch, gap, operation); }
                 break;
             case UnknownWrite.Request request:
-                RunUnanswered([request.Operation.Request], gap, request.Operation);
+                ApplyUnknownWrite([request.Operation.Request], gap, request.Operation);
                 break;
-            case UnknownWrite.LeaseEnd lease:
-                ApplyObserved(gap, seen, op: null);
-                foreach (KeySpan key in lease.Deletes().Where(d => !seen.ContainsKey(d.Key)))
+            case UnknownWrite.LeaseExpiry lease:
+                ApplyObserved(gap, observed, op: null);
+                foreach (KeySpan key in lease.Deletes().Where(d => !observed.ContainsKey(d.Key)))
                 {
-                    _table.MarkUncertain(Index(key.Key), gap, mayBePut: false, mayBeDeleted: true);
+                    _table.MarkUncertain(IndexOf(key.Key), gap, mayBePut: false, mayBeDeleted: true);
                 }
 
                 break;
@@ -154,21 +154,21 @@ internal sealed class StoreReplay
         }
     }
 
-    private void RunUnanswered(EtcdRequest[] requests, long revision, EtcdOperation op)
+    private void ApplyUnknownWrite(EtcdRequest[] requests, long revision, EtcdOperation op)
     {
         foreach (EtcdRequest request in requests)
         {
-            if (request is EtcdRequest.Put put) { _table.Put(Index(put.Key), revision, put.Value, put.Lease, op); }
+            if (request is EtcdRequest.Put put) { _table.Put(IndexOf(put.Key), revision, put.Value, put.Lease, op); }
             else if (request is EtcdRequest.Delete delete) { Delete(delete.Span, revision, op); }
         }
     }
 
     // Applies the changes that clients observed at a missing revision.
-    private void ApplyObserved(long gap, IReadOnlyDictionary<string, Observation> seen, EtcdOperation? op)
+    private void ApplyObserved(long gap, IReadOnlyDictionary<string, Observation> observed, EtcdOperation? op)
     {
-        foreach ((string name, Observation observation) in seen)
+        foreach ((string name, Observation observation) in observed)
         {
-            int key = Index(name);
+            int key = IndexOf(name);
             if (observation.IsPutAndDelete) { _table.MarkUncertain(key, gap, mayBePut: true, mayBeDeleted: true); }
             else if (observation.Kv is { } kv) { _table.Put(key, gap, kv.Value, kv.Lease, op); }
             else { _table.Delete(key, gap, op); }
@@ -178,38 +178,38 @@ internal sealed class StoreReplay
     // Handles a transaction of unknown outcome whose exact effects cannot be determined. It applies the observed
     // changes, and marks the other keys that the transaction may have written as uncertain.
     private void ApplyPartlyKnown(
-        EtcdRequest request, long gap, IReadOnlyDictionary<string, Observation> seen, EtcdOperation op)
+        EtcdRequest request, long gap, IReadOnlyDictionary<string, Observation> observed, EtcdOperation op)
     {
-        ApplyObserved(gap, seen, op);
+        ApplyObserved(gap, observed, op);
         var uncertain = new SortedDictionary<string, (bool Put, bool Delete)>(StringComparer.Ordinal);
         foreach ((string key, string _) in Effects.Puts(request)) { uncertain[key] = (Put: true, Delete: false); }
         foreach (KeySpan span in Effects.Deletes(request))
         {
-            (int from, int to) = span.Among(_table.Keys);
+            (int from, int to) = span.IndexRangeIn(_table.Keys);
             foreach (string key in _table.Keys[from..to]) { uncertain[key] = (uncertain.GetValueOrDefault(key).Put, Delete: true); }
         }
 
         foreach ((string key, (bool put, bool delete)) in uncertain)
         {
-            if (!seen.ContainsKey(key)) { _table.MarkUncertain(Index(key), gap, put, delete); }
+            if (!observed.ContainsKey(key)) { _table.MarkUncertain(IndexOf(key), gap, put, delete); }
         }
     }
 
     private void Delete(KeySpan span, long revision, EtcdOperation? op)
     {
-        (int from, int to) = span.Among(_table.Keys);
+        (int from, int to) = span.IndexRangeIn(_table.Keys);
         for (int key = from; key < to; key++) { _table.Delete(key, revision, op); }
     }
 
-    private static bool CanHaveDone(EtcdRequest[] list, IReadOnlyDictionary<string, Observation> seen)
+    private static bool CouldProduce(EtcdRequest[] list, IReadOnlyDictionary<string, Observation> observed)
     {
-        var whole = new EtcdRequest.Txn([], list, []);
-        return seen.All(s =>
-            (s.Value.Kv is null || Effects.Puts(whole).Any(p => p.Key == s.Key && (s.Value.Kv.Value is null || p.Value == s.Value.Kv.Value)))
-            && (s.Value.Kv is not null || Effects.Deletes(whole).Any(d => d.Contains(s.Key))));
+        var wrapper = new EtcdRequest.Txn([], list, []);
+        return observed.All(s =>
+            (s.Value.Kv is null || Effects.Puts(wrapper).Any(p => p.Key == s.Key && (s.Value.Kv.Value is null || p.Value == s.Value.Kv.Value)))
+            && (s.Value.Kv is not null || Effects.Deletes(wrapper).Any(d => d.Contains(s.Key))));
     }
 
-    private int Index(string key) => Array.BinarySearch(_table.Keys, key, StringComparer.Ordinal);
+    private int IndexOf(string key) => Array.BinarySearch(_table.Keys, key, StringComparer.Ordinal);
 
-    private static EtcdRequest[] Taken(EtcdRequest.Txn txn, bool succeeded) => succeeded ? txn.Success : txn.Failure;
+    private static EtcdRequest[] BranchOf(EtcdRequest.Txn txn, bool succeeded) => succeeded ? txn.Success : txn.Failure;
 }

@@ -34,7 +34,7 @@ internal sealed class StoreTable
     public StoreTable(string[] keys)
     {
         Keys = keys;
-        _versions = [.. keys.Select(_ => KeyVersion.Absent(RevisionOrder.Empty, by: null))];
+        _versions = [.. keys.Select(_ => KeyVersion.Absent(RevisionOrder.InitialRevision, writer: null))];
         _mayBePutAt = new long[keys.Length];
         _mayBeDeletedAt = new long[keys.Length];
         _putGapsFrom = [.. keys.Select(_ => long.MaxValue)];
@@ -51,10 +51,10 @@ internal sealed class StoreTable
     /// Records that a write of unknown outcome may have set or deleted the keys, at any missing revision from
     /// <paramref name="fromGap"/> on.
     /// </summary>
-    public void MayChange(KeySpan span, long fromGap, bool isPut)
+    public void MarkPossibleWrite(KeySpan span, long fromGap, bool isPut)
     {
         long[] from = isPut ? _putGapsFrom : _deleteGapsFrom;
-        (int first, int end) = span.Among(Keys);
+        (int first, int end) = span.IndexRangeIn(Keys);
         for (int key = first; key < end; key++) { from[key] = Math.Min(from[key], fromGap); }
     }
 
@@ -62,17 +62,18 @@ internal sealed class StoreTable
     public KeyVersion this[int key] => _versions[key];
 
     /// <summary>True if the key may have been set since its newest certain version.</summary>
-    public bool MayBePut(int key) => MayHaveChangedInGap(key, _putGapsFrom) || _mayBePutAt[key] > _versions[key].Since;
+    public bool MayBePut(
+        int key) => MayHaveChangedInGap(key, _putGapsFrom) || _mayBePutAt[key] > _versions[key].ModRevision;
 
     /// <summary>True if the key may have been deleted since its newest certain version.</summary>
     public bool MayBeDeleted(int key) =>
-        MayHaveChangedInGap(key, _deleteGapsFrom) || _mayBeDeletedAt[key] > _versions[key].Since;
+        MayHaveChangedInGap(key, _deleteGapsFrom) || _mayBeDeletedAt[key] > _versions[key].ModRevision;
 
     /// <summary>True if this revision or a later one may have set the key without that being observed.</summary>
     public bool MayBePutSince(int key, long revision) => _mayBePutAt[key] >= revision;
 
     /// <summary>Returns the key's state, or null if it is uncertain.</summary>
-    public KeyVersion? Certain(int key) => MayBePut(key) || MayBeDeleted(key) ? null : _versions[key];
+    public KeyVersion? VersionIfCertain(int key) => MayBePut(key) || MayBeDeleted(key) ? null : _versions[key];
 
     /// <summary>True if the key certainly exists.</summary>
     public bool IsCertainlyPresent(int key) => _versions[key].IsPresent && !MayBeDeleted(key);
@@ -83,9 +84,9 @@ internal sealed class StoreTable
     /// <summary>Sets a key.</summary>
     public void Put(int key, long revision, string? value, long lease, EtcdOperation? writer)
     {
-        KeyVersion? before = Certain(key);
+        KeyVersion? before = VersionIfCertain(key);
         var after = KeyVersion.Put(revision, value, lease, before, writer);
-        Record(new Change(revision, Keys[key], IsPut: true, IsCertain: true, after, BeforeRevision(key, revision, before)));
+        Record(new Change(revision, Keys[key], IsPut: true, IsCertain: true, after, StateBeforeRevision(key, revision, before)));
         _versions[key] = after;
     }
 
@@ -93,9 +94,9 @@ internal sealed class StoreTable
     public void Delete(int key, long revision, EtcdOperation? writer)
     {
         if (!MayBePresent(key)) { return; }
-        KeyVersion? before = Certain(key);
+        KeyVersion? before = VersionIfCertain(key);
         var after = KeyVersion.Absent(revision, writer);
-        Record(new Change(revision, Keys[key], IsPut: false, IsCertain: IsCertainlyPresent(key), after, BeforeRevision(key, revision, before)));
+        Record(new Change(revision, Keys[key], IsPut: false, IsCertain: IsCertainlyPresent(key), after, StateBeforeRevision(key, revision, before)));
         _versions[key] = after;
     }
 
@@ -118,11 +119,11 @@ internal sealed class StoreTable
     /// <summary>Advances past a missing revision that is not assigned to any write.</summary>
     public void PassUnassignedGap(long revision) => _lastUnassignedGap = revision;
 
-    private bool MayHaveChangedInGap(int key, long[] gapsFrom) => _lastUnassignedGap > _versions[key].Since && _lastUnassignedGap >= gapsFrom[key];
+    private bool MayHaveChangedInGap(int key, long[] gapsFrom) => _lastUnassignedGap > _versions[key].ModRevision && _lastUnassignedGap >= gapsFrom[key];
 
     // If a transaction changes a key twice, a watch still reports the state before the transaction as the previous one.
-    private KeyVersion? BeforeRevision(int key, long revision, KeyVersion? before) =>
-        _versions[key].Since == revision ? _changes.FindLast(c => c.Revision == revision && c.Key == Keys[key])?.Before : before;
+    private KeyVersion? StateBeforeRevision(int key, long revision, KeyVersion? before) =>
+        _versions[key].ModRevision == revision ? _changes.FindLast(c => c.Revision == revision && c.Key == Keys[key])?.Before : before;
 
     private void Record(Change change) => _changes.Add(change);
 }

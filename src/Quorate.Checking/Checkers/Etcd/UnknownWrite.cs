@@ -44,7 +44,7 @@ internal abstract class UnknownWrite(long invoked)
     /// The expiry of a lease, which deletes all attached keys in one revision. A lease id expires at most once in a
     /// history.
     /// </summary>
-    public sealed class LeaseEnd(long lease, long invoked) : UnknownWrite(invoked)
+    public sealed class LeaseExpiry(long lease, long invoked) : UnknownWrite(invoked)
     {
         private readonly HashSet<string> _keys = [];
 
@@ -87,17 +87,17 @@ internal static class Effects
     };
 
     /// <summary>All changes of unknown outcome that a history may hold.</summary>
-    public static UnknownWrite[] Unknown(EtcdOperation[] operations)
+    public static UnknownWrite[] FindUnknownWrites(EtcdOperation[] operations)
     {
-        var leases = new SortedDictionary<long, UnknownWrite.LeaseEnd>();
+        var leases = new SortedDictionary<long, UnknownWrite.LeaseExpiry>();
         foreach (EtcdOperation operation in operations.OrderBy(o => o.Invoked))
         {
             if (operation.Source.Outcome == HistoryOutcome.Failed) { continue; }
             foreach (EtcdRequest.Put put in AllPuts(operation.Request).Where(p => p.Lease != 0))
             {
-                if (!leases.TryGetValue(put.Lease, out UnknownWrite.LeaseEnd? lease))
+                if (!leases.TryGetValue(put.Lease, out UnknownWrite.LeaseExpiry? lease))
                 {
-                    leases.Add(put.Lease, lease = new UnknownWrite.LeaseEnd(put.Lease, operation.Invoked));
+                    leases.Add(put.Lease, lease = new UnknownWrite.LeaseExpiry(put.Lease, operation.Invoked));
                 }
 
                 lease.Attach(put.Key);

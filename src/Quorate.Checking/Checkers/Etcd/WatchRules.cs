@@ -52,7 +52,7 @@ internal sealed class WatchRules
                 }
                 else if (operation.Response is EtcdResponse.WatchNext response)
                 {
-                    watch.Take(operation, response);
+                    watch.AddResponse(operation, response);
                 }
             }
 
@@ -63,20 +63,22 @@ internal sealed class WatchRules
     }
 
     // `changes` are the changes that the watch must deliver, in revision order.
-    private sealed class WatchStream(EtcdOperation opened, EtcdRequest.Watch request, Change[] changes, long compacted, Findings findings)
+    private sealed class WatchStream(EtcdOperation openOperation, EtcdRequest.Watch request, Change[] changes, long compacted, Findings findings)
     {
         // In order of arrival: progress notifications, with their revision in Notice, and the events of one revision
         // each, with 0 in Notice.
         private readonly List<(EtcdOperation By, long Notice, EtcdEvent[] Events)> _received = [];
-        private int _next;
-        private long _last;
+        private int _nextChange;
+        private long _lastRevision;
 
         // The first revision to deliver. It is 0 while unknown: the watch starts at the current revision, which was not
         // recorded.
-        private long _from = request.Start > 0 ? request.Start : opened.Revision > 0 ? opened.Revision + 1 : 0;
+        private long _startRevision = request.StartRevision > 0
+            ? request.StartRevision
+            : openOperation.Revision > 0 ? openOperation.Revision + 1 : 0;
 
         /// <summary>Records a response: a progress notification, or events grouped by revision.</summary>
-        public void Take(EtcdOperation operation, EtcdResponse.WatchNext response)
+        public void AddResponse(EtcdOperation operation, EtcdResponse.WatchNext response)
         {
             if (response.IsProgress) { _received.Add((operation, response.Revision, [])); }
             int next = 0;
@@ -96,16 +98,19 @@ internal sealed class WatchRules
         public void Check()
         {
             if (!CheckStream()) { return; }
-            foreach ((EtcdOperation op, long notice, EtcdEvent[] events) in _received)
+            foreach ((EtcdOperation op, long progress, EtcdEvent[] events) in _received)
             {
-                if (!(notice > 0 ? CheckNotice(op, notice) : CheckRevision(op, events[0].Kv.Mod, events))) { return; }
+                if (!(progress > 0 ? CheckProgress(op, progress) : CheckRevision(op, events[0].Kv.Mod, events)))
+                {
+                    return;
+                }
             }
         }
 
         private bool CheckStream()
         {
             var seen = new HashSet<(string, long, bool)>();
-            (EtcdOperation? previous, EtcdOperation? notice) = (null, null);
+            (EtcdOperation? previous, EtcdOperation? progress) = (null, null);
             (long last, long progressRevision) = (0, 0);
             foreach ((EtcdOperation op, long revision, EtcdEvent[] events) in _received)
             {
@@ -119,7 +124,7 @@ internal sealed class WatchRules
                             previous, op);
                     }
 
-                    if (revision > progressRevision) { (progressRevision, notice) = (revision, op); }
+                    if (revision > progressRevision) { (progressRevision, progress) = (revision, op); }
                     continue;
                 }
 
@@ -136,7 +141,7 @@ internal sealed class WatchRules
                     return Report(
                         "bookmarkable",
                         $"it received revision {received} after a progress notice for revision {progressRevision}",
-                        notice, op);
+                        progress, op);
                 }
 
                 (last, previous) = (received, op);
@@ -163,50 +168,56 @@ internal sealed class WatchRules
             return true;
         }
 
-        private bool CheckNotice(EtcdOperation op, long revision)
+        private bool CheckProgress(EtcdOperation op, long revision)
         {
-            if (!Skip(revision + 1, "bookmarkable", "A progress notice for a later revision came before it", op)) { return false; }
-            if (_from == 0) { _from = revision + 1; }
+            if (!AdvanceTo(revision + 1, "bookmarkable", "A progress notice for a later revision came before it", op)) { return false; }
+            if (_startRevision == 0) { _startRevision = revision + 1; }
             return true;
         }
 
         private bool CheckRevision(EtcdOperation op, long revision, EtcdEvent[] events)
         {
-            if (revision < _from)
+            if (revision < _startRevision)
             {
-                return Report("resumable", $"it starts at revision {_from}, but received revision {revision}", op);
+                return Report(
+                    "resumable", $"it starts at revision {_startRevision}, but received revision {revision}", op);
             }
 
-            if (_from == 0) { _from = revision; }
-            if (!Skip(revision, _last == 0 ? "resumable" : "reliable", "A later event came", op)) { return false; }
-            _last = revision;
-            return Compare(op, revision, events);
+            if (_startRevision == 0) { _startRevision = revision; }
+            if (!AdvanceTo(revision, _lastRevision == 0 ? "resumable" : "reliable", "A later event came", op))
+            {
+                return false;
+            }
+
+            _lastRevision = revision;
+            return CompareEvents(op, revision, events);
         }
 
         // Advances to a revision. All earlier changes must have been delivered by now.
-        private bool Skip(long revision, string rule, string what, EtcdOperation operation)
+        private bool AdvanceTo(long revision, string rule, string detail, EtcdOperation operation)
         {
-            for (; _next < changes.Length && changes[_next].Revision < revision; _next++)
+            for (; _nextChange < changes.Length && changes[_nextChange].Revision < revision; _nextChange++)
             {
-                Change change = changes[_next];
-                if (_from > 0 && change.Revision >= _from && change.IsCertain)
+                Change change = changes[_nextChange];
+                if (_startRevision > 0 && change.Revision >= _startRevision && change.IsCertain)
                 {
-                    return Report(rule, $"{Name(change)} was not delivered. {what}", change.After.By, operation);
+                    return Report(
+                        rule, $"{Describe(change)} was not delivered. {detail}", change.After.Writer, operation);
                 }
             }
 
             return true;
         }
 
-        private bool Compare(EtcdOperation operation, long revision, EtcdEvent[] events)
+        private bool CompareEvents(EtcdOperation operation, long revision, EtcdEvent[] events)
         {
-            int end = _next;
+            int end = _nextChange;
             while (end < changes.Length && changes[end].Revision == revision) { end++; }
-            Change[] made = changes[_next..end];
-            _next = end;
+            Change[] expected = changes[_nextChange..end];
+            _nextChange = end;
             foreach (EtcdEvent e in events)
             {
-                Change? change = Array.Find(made, c => c.Key == e.Kv.Key && c.IsPut == e.IsPut);
+                Change? change = Array.Find(expected, c => c.Key == e.Kv.Key && c.IsPut == e.IsPut);
                 if (change is null)
                 {
                     return Report(
@@ -214,19 +225,19 @@ internal sealed class WatchRules
                         operation);
                 }
 
-                if (e.IsPut && change.After.Differs(e.Kv) is { } difference)
+                if (e.IsPut && change.After.MergeObservation(e.Kv) is { } difference)
                 {
                     string rule = (e.Kv.Version == 1) != (e.Kv.Create == e.Kv.Mod) ? "isCreate" : "wrong version";
-                    return Report(rule, $"an event of revision {revision} shows {e.Kv.Key} with {difference}", change.After.By, operation);
+                    return Report(rule, $"an event of revision {revision} shows {e.Kv.Key} with {difference}", change.After.Writer, operation);
                 }
 
                 if (request.PrevKv && !ComparePrevious(operation, change, e)) { return false; }
             }
 
-            Change? left = Array.Find(made, c => c.IsCertain && !events.Any(e => e.Kv.Key == c.Key && e.IsPut == c.IsPut));
-            return left is null || Report(
-                "atomic", $"{Name(left)} was not delivered with the other changes of its revision",
-                left.After.By, operation);
+            Change? undelivered = Array.Find(expected, c => c.IsCertain && !events.Any(e => e.Kv.Key == c.Key && e.IsPut == c.IsPut));
+            return undelivered is null || Report(
+                "atomic", $"{Describe(undelivered)} was not delivered with the other changes of its revision",
+                undelivered.After.Writer, operation);
         }
 
         private bool ComparePrevious(EtcdOperation operation, Change change, EtcdEvent e)
@@ -235,22 +246,22 @@ internal sealed class WatchRules
             if (e.Prev is null)
             {
                 return !before.IsPresent || compacted >= change.Revision
-                    || Report("prevKV", $"{e} came without the version before, which was of revision {before.Since}", before.By, operation);
+                    || Report("prevKV", $"{e} came without the version before, which was of revision {before.ModRevision}", before.Writer, operation);
             }
 
             string? problem = !before.IsPresent ? "although there was none"
                 : e.Prev.Key != e.Kv.Key ? "which is another key"
-                : e.Prev.Mod != before.Since ? $"but it was that of revision {before.Since}"
-                : before.Differs(e.Prev) is { } difference ? $"which has {difference}"
+                : e.Prev.Mod != before.ModRevision ? $"but it was that of revision {before.ModRevision}"
+                : before.MergeObservation(e.Prev) is { } difference ? $"which has {difference}"
                 : null;
-            return problem is null || Report("prevKV", $"{e} came with {e.Prev} as the version before, {problem}", before.By, change.After.By, operation);
+            return problem is null || Report("prevKV", $"{e} came with {e.Prev} as the version before, {problem}", before.Writer, change.After.Writer, operation);
         }
 
-        private static string Name(Change change) => $"revision {change.Revision}, {(change.IsPut ? "a put" : "the deletion")} of {change.Key},";
+        private static string Describe(Change change) => $"revision {change.Revision}, {(change.IsPut ? "a put" : "the deletion")} of {change.Key},";
 
-        private bool Report(string rule, string what, params ReadOnlySpan<EtcdOperation?> operations)
+        private bool Report(string rule, string detail, params ReadOnlySpan<EtcdOperation?> operations)
         {
-            findings.Add($"watch: {rule}", $"A watch of {request.Span} broke the rule \"{rule}\": {what}.", [opened, .. operations]);
+            findings.Add($"watch: {rule}", $"A watch of {request.Span} broke the rule \"{rule}\": {detail}.", [openOperation, .. operations]);
             return false;
         }
     }

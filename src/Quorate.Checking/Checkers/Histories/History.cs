@@ -18,7 +18,7 @@ public sealed class History
     /// <summary>
     /// The header's metadata about the run, such as its seed and version. Undefined if there is none.
     /// </summary>
-    public JsonElement About { get; set; }
+    public JsonElement Metadata { get; set; }
 
     /// <summary>All events, in file order.</summary>
     public IReadOnlyList<HistoryEvent> Events => _events;
@@ -30,13 +30,13 @@ public sealed class History
     public IEnumerable<HistoryEvent> Faults => _events.Where(e => e.IsFault);
 
     /// <summary>The number of operations with an unknown outcome.</summary>
-    public int Unknown => _operations.Count(o => o.IsUnknown);
+    public int UnknownCount => _operations.Count(o => o.IsUnknown);
 
     /// <summary>Adds the next event.</summary>
     /// <exception cref="HistoryException">The event is inconsistent with the earlier events of its process.</exception>
     public void Add(HistoryEvent next)
     {
-        if (!next.IsFault && _pairing.Take(next, _operations.Count) is { } begun) { _operations.Add(begun); }
+        if (!next.IsFault && _pairing.Add(next, _operations.Count) is { } started) { _operations.Add(started); }
         _events.Add(next);
     }
 

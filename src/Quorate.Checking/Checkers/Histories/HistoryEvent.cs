@@ -74,7 +74,7 @@ public sealed class HistoryEvent
     /// <param name="key">The target object, if any.</param>
     /// <param name="value">Argument or result, if any.</param>
     /// <param name="applied">False if a comparison failed.</param>
-    /// <param name="more">Model-specific fields.</param>
+    /// <param name="extraFields">Model-specific fields.</param>
     public static HistoryEvent Create(
         int process,
         HistoryEventType type,
@@ -83,7 +83,7 @@ public sealed class HistoryEvent
         string? key = null,
         JsonNode? value = null,
         bool applied = true,
-        params ReadOnlySpan<(string Name, JsonNode? Value)> more)
+        params ReadOnlySpan<(string Name, JsonNode? Value)> extraFields)
     {
         var line = new ArrayBufferWriter<byte>(128);
         using (var json = new Utf8JsonWriter(line))
@@ -100,7 +100,7 @@ public sealed class HistoryEvent
             }
 
             if (!applied) { json.WriteBoolean("applied"u8, false); }
-            foreach ((string name, JsonNode? member) in more)
+            foreach ((string name, JsonNode? member) in extraFields)
             {
                 json.WritePropertyName(name);
                 if (member is null) { json.WriteNullValue(); } else { member.WriteTo(json); }
@@ -110,58 +110,58 @@ public sealed class HistoryEvent
             json.WriteEndObject();
         }
 
-        return Of(JsonElement.Parse(line.WrittenSpan), 0);
+        return Parse(JsonElement.Parse(line.WrittenSpan), 0);
     }
 
     /// <summary>Parses the fields that all events have.</summary>
     /// <param name="json">The line; must be an object.</param>
     /// <param name="line">The line number, for error messages.</param>
     /// <exception cref="HistoryException">A field is missing, of the wrong type or out of range.</exception>
-    public static HistoryEvent Of(JsonElement json, int line)
+    public static HistoryEvent Parse(JsonElement json, int line)
     {
-        string function = Member(json, "f") is { ValueKind: JsonValueKind.String } f && f.GetString() is { Length: > 0 } name
+        string function = GetField(json, "f") is { ValueKind: JsonValueKind.String } f && f.GetString() is { Length: > 0 } name
             ? name
-            : throw Bad(json, line, "f", "the operation's name, a text such as \"read\"");
+            : throw InvalidField(json, line, "f", "the operation's name, a text such as \"read\"");
         return new HistoryEvent(json)
         {
             Line = line,
             Function = function,
-            Process = Member(json, "process") switch
+            Process = GetField(json, "process") switch
             {
                 { ValueKind: JsonValueKind.Number } p when p.TryGetInt32(out int process) && process >= 0 => process,
                 { ValueKind: JsonValueKind.String } p when p.ValueEquals(FaultProcess) => -1,
-                _ => throw Bad(json, line, "process", $"the client, a number from 0 to {int.MaxValue}, or \"{FaultProcess}\" for a fault"),
+                _ => throw InvalidField(json, line, "process", $"the client, a number from 0 to {int.MaxValue}, or \"{FaultProcess}\" for a fault"),
             },
-            Type = Member(json, "type") switch
+            Type = GetField(json, "type") switch
             {
                 { ValueKind: JsonValueKind.String } t when t.ValueEquals("invoke"u8) => HistoryEventType.Invoke,
                 { ValueKind: JsonValueKind.String } t when t.ValueEquals("ok"u8) => HistoryEventType.Ok,
                 { ValueKind: JsonValueKind.String } t when t.ValueEquals("fail"u8) => HistoryEventType.Fail,
                 { ValueKind: JsonValueKind.String } t when t.ValueEquals("info"u8) => HistoryEventType.Info,
-                _ => throw Bad(json, line, "type", "\"invoke\", \"ok\", \"fail\" (it had no effect) or \"info\" (nobody knows)"),
+                _ => throw InvalidField(json, line, "type", "\"invoke\", \"ok\", \"fail\" (it had no effect) or \"info\" (nobody knows)"),
             },
-            Time = Member(json, "time") is { ValueKind: JsonValueKind.Number } at && at.TryGetInt64(out long time) && time is >= 0 and <= MaxTime
+            Time = GetField(json, "time") is { ValueKind: JsonValueKind.Number } at && at.TryGetInt64(out long time) && time is >= 0 and <= MaxTime
                 ? time
-                : throw Bad(json, line, "time", $"whole microseconds, from 0 to {MaxTime}"),
-            Key = Member(json, "key") switch
+                : throw InvalidField(json, line, "time", $"whole microseconds, from 0 to {MaxTime}"),
+            Key = GetField(json, "key") switch
             {
                 { ValueKind: JsonValueKind.Undefined or JsonValueKind.Null } => null,
                 { ValueKind: JsonValueKind.String } k => k.GetString(),
                 { ValueKind: JsonValueKind.Number } k => k.GetRawText(),
-                _ => throw Bad(json, line, "key", "a text or a number"),
+                _ => throw InvalidField(json, line, "key", "a text or a number"),
             },
-            Applied = Member(json, "applied") switch
+            Applied = GetField(json, "applied") switch
             {
                 { ValueKind: JsonValueKind.Undefined or JsonValueKind.True } => true,
                 { ValueKind: JsonValueKind.False } => false,
-                _ => throw Bad(json, line, "applied", "true, or false if a compare did not hold"),
+                _ => throw InvalidField(json, line, "applied", "true, or false if a compare did not hold"),
             },
-            Value = Member(json, "value"),
+            Value = GetField(json, "value"),
         };
     }
 
     /// <summary>Returns a model-specific field, which is Undefined if the line lacks it.</summary>
-    public JsonElement Member(string name) => Member(Json, name);
+    public JsonElement GetField(string name) => GetField(Json, name);
 
     /// <inheritdoc/>
     public override string ToString() => Json.GetRawText();
@@ -174,16 +174,16 @@ public sealed class HistoryEvent
         _ => "info",
     };
 
-    private static JsonElement Member(JsonElement json, string name) =>
+    private static JsonElement GetField(JsonElement json, string name) =>
         json.TryGetProperty(name, out JsonElement member) ? member : default;
 
-    private static HistoryException Bad(JsonElement json, int line, string member, string rule)
+    private static HistoryException InvalidField(JsonElement json, int line, string member, string rule)
     {
-        string found = Member(json, member) is { ValueKind: not JsonValueKind.Undefined } value
-            ? $"is {Shortened(value.GetRawText())}"
+        string found = GetField(json, member) is { ValueKind: not JsonValueKind.Undefined } value
+            ? $"is {Truncate(value.GetRawText())}"
             : "is missing";
         return new(line, $"\"{member}\" {found}; it must be {rule}.");
     }
 
-    private static string Shortened(string text) => text.Length <= 60 ? text : text[..57] + "...";
+    private static string Truncate(string text) => text.Length <= 60 ? text : text[..57] + "...";
 }

@@ -21,7 +21,7 @@ public static class HistoryReader
     /// <summary>The version of the format that this reads and writes.</summary>
     public const int Version = 1;
 
-    private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
+    private static readonly JsonDocumentOptions StrictOptions = new() { AllowDuplicateProperties = false };
 
     /// <summary>Reads to the end of the stream.</summary>
     /// <exception cref="HistoryException">
@@ -31,14 +31,14 @@ public static class HistoryReader
     {
         var history = new History();
         int number = 0;
-        foreach (ReadOnlyMemory<byte> line in Lines(stream))
+        foreach (ReadOnlyMemory<byte> line in ReadLines(stream))
         {
             number++;
             if (number > MaxLines) { throw new HistoryException(number, $"the file is too long; at most {MaxLines} lines are read."); }
             if (line.Span.IndexOfAnyExcept(" \t\r"u8) < 0) { continue; }
             JsonElement json = Parse(line, number);
             if (number == 1 && json.TryGetProperty("history"u8, out JsonElement version)) { ReadHeader(history, json, version); }
-            else { history.Add(HistoryEvent.Of(json, number)); }
+            else { history.Add(HistoryEvent.Parse(json, number)); }
         }
 
         return history;
@@ -49,25 +49,25 @@ public static class HistoryReader
         JsonElement json;
         try
         {
-            json = JsonElement.Parse(line.Span, Strict);
-            if (!Utf8.IsValid(line.Span) || line.Span.IndexOf("\\u"u8) >= 0) { ReadTexts(json); }
+            json = JsonElement.Parse(line.Span, StrictOptions);
+            if (!Utf8.IsValid(line.Span) || line.Span.IndexOf("\\u"u8) >= 0) { ValidateStrings(json); }
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             throw new HistoryException(
                 number,
-                $"this is not one JSON object ({Shown(line.Span)}); if the recorder was stopped while it wrote its last line, remove that line.",
+                $"this is not one JSON object ({Excerpt(line.Span)}); if the recorder was stopped while it wrote its last line, remove that line.",
                 e);
         }
 
         return json.ValueKind == JsonValueKind.Object
             ? json
-            : throw new HistoryException(number, $"a line must be a JSON object, and this is {Shown(line.Span)}.");
+            : throw new HistoryException(number, $"a line must be a JSON object, and this is {Excerpt(line.Span)}.");
     }
 
     // The parser accepts invalid Unicode (a lone surrogate, bad UTF-8), and throws only when the string is read. Read
     // all strings now.
-    private static void ReadTexts(JsonElement json)
+    private static void ValidateStrings(JsonElement json)
     {
         switch (json.ValueKind)
         {
@@ -75,13 +75,13 @@ public static class HistoryReader
                 json.GetString();
                 break;
             case JsonValueKind.Array:
-                foreach (JsonElement item in json.EnumerateArray()) { ReadTexts(item); }
+                foreach (JsonElement item in json.EnumerateArray()) { ValidateStrings(item); }
                 break;
             case JsonValueKind.Object:
                 foreach (JsonProperty member in json.EnumerateObject())
                 {
                     _ = member.Name;
-                    ReadTexts(member.Value);
+                    ValidateStrings(member.Value);
                 }
 
                 break;
@@ -104,11 +104,11 @@ public static class HistoryReader
                 : throw new HistoryException(1, $"\"model\" is {model.GetRawText()}; it must be a text such as \"register\".");
         }
 
-        if (json.TryGetProperty("about"u8, out JsonElement about)) { history.About = about; }
+        if (json.TryGetProperty("about"u8, out JsonElement about)) { history.Metadata = about; }
     }
 
     // Each line is valid until the enumerator advances.
-    private static IEnumerable<ReadOnlyMemory<byte>> Lines(Stream stream)
+    private static IEnumerable<ReadOnlyMemory<byte>> ReadLines(Stream stream)
     {
         byte[] buffer = new byte[64 * 1024];
         int start = 0;
@@ -150,7 +150,7 @@ public static class HistoryReader
         if (end > start) { yield return buffer.AsMemory(start, end - start); }
     }
 
-    private static string Shown(ReadOnlySpan<byte> line)
+    private static string Excerpt(ReadOnlySpan<byte> line)
     {
         string text = Encoding.UTF8.GetString(line[..Math.Min(line.Length, 60)]);
         var shown = new StringBuilder();

@@ -15,18 +15,18 @@ public sealed class HistoryWriter : IDisposable
     /// <summary>Writes the header line.</summary>
     /// <param name="stream">The destination, which is closed with the writer.</param>
     /// <param name="model">The model that should check the history, if any.</param>
-    /// <param name="about">Metadata about the run, such as its seed, version and faults.</param>
-    public HistoryWriter(Stream stream, string? model = null, JsonObject? about = null)
+    /// <param name="metadata">Metadata about the run, such as its seed, version and faults.</param>
+    public HistoryWriter(Stream stream, string? model = null, JsonObject? metadata = null)
     {
         _stream = stream;
         _json = new Utf8JsonWriter(stream);
         _json.WriteStartObject();
         _json.WriteNumber("history"u8, HistoryReader.Version);
         if (model is not null) { _json.WriteString("model"u8, model); }
-        if (about is not null)
+        if (metadata is not null)
         {
             _json.WritePropertyName("about"u8);
-            about.WriteTo(_json);
+            metadata.WriteTo(_json);
         }
 
         _json.WriteEndObject();
@@ -34,9 +34,9 @@ public sealed class HistoryWriter : IDisposable
     }
 
     /// <summary>Writes a whole history.</summary>
-    public static void Write(Stream stream, History history, string? model, JsonObject? about = null)
+    public static void Write(Stream stream, History history, string? model, JsonObject? metadata = null)
     {
-        using var writer = new HistoryWriter(stream, model, about);
+        using var writer = new HistoryWriter(stream, model, metadata);
         foreach (HistoryEvent e in history.Events) { writer.Write(e); }
     }
 

@@ -6,34 +6,34 @@ namespace Quorate.Checking.Checkers;
 /// </summary>
 internal sealed class OperationPairing
 {
-    private readonly Dictionary<int, Process> _processes = [];
+    private readonly Dictionary<int, ProcessState> _processes = [];
 
     /// <summary>Consumes a client's next event.</summary>
     /// <param name="next">The event.</param>
     /// <param name="index">The index for a new operation.</param>
     /// <returns>The new operation, or null if the event completes one.</returns>
     /// <exception cref="HistoryException">The event is inconsistent with the earlier events of its process.</exception>
-    public HistoryOperation? Take(HistoryEvent next, int index)
+    public HistoryOperation? Add(HistoryEvent next, int index)
     {
-        if (!_processes.TryGetValue(next.Process, out Process? process)) { _processes.Add(next.Process, process = new Process()); }
-        if (next.Time < process.Time)
+        if (!_processes.TryGetValue(next.Process, out ProcessState? process)) { _processes.Add(next.Process, process = new ProcessState()); }
+        if (next.Time < process.LastEventTime)
         {
             throw new HistoryException(
                 next.Line,
-                $"process {next.Process} goes back in time, from {process.Time} to {next.Time}; its lines must be in order, on one clock.");
+                $"process {next.Process} goes back in time, from {process.LastEventTime} to {next.Time}; its lines must be in order, on one clock.");
         }
 
-        process.Time = next.Time;
-        return next.Type == HistoryEventType.Invoke ? Begin(process, next, index) : End(process, next);
+        process.LastEventTime = next.Time;
+        return next.Type == HistoryEventType.Invoke ? Begin(process, next, index) : Complete(process, next);
     }
 
-    private static HistoryOperation Begin(Process process, HistoryEvent next, int index)
+    private static HistoryOperation Begin(ProcessState process, HistoryEvent next, int index)
     {
-        if (process.Open is { } open)
+        if (process.InFlight is { } inFlight)
         {
             throw new HistoryException(
                 next.Line,
-                $"process {next.Process} asks {next.Function} while its {open.Function}{At(open.Invoke)} has no answer; give every "
+                $"process {next.Process} asks {next.Function} while its {inFlight.Function}{LineSuffix(inFlight.Invoke)} has no answer; give every "
                 + "concurrent client a process number of its own.");
         }
 
@@ -45,37 +45,37 @@ internal sealed class OperationPairing
                 + "a client that goes on after \"info\" must take a new process number.");
         }
 
-        return process.Open = new HistoryOperation(index, next);
+        return process.InFlight = new HistoryOperation(index, next);
     }
 
-    private static HistoryOperation? End(Process process, HistoryEvent next)
+    private static HistoryOperation? Complete(ProcessState process, HistoryEvent next)
     {
-        HistoryOperation open = process.Open ?? throw new HistoryException(
+        HistoryOperation inFlight = process.InFlight ?? throw new HistoryException(
             next.Line, $"process {next.Process} hears of {next.Function}, but asked for nothing: there is no \"invoke\" before this line.");
-        if (open.Function != next.Function || (next.Key is not null && open.Key != next.Key))
+        if (inFlight.Function != next.Function || (next.Key is not null && inFlight.Key != next.Key))
         {
             throw new HistoryException(
                 next.Line,
-                $"process {next.Process} hears of {Name(next)}, but asked for {Name(open.Invoke)}{At(open.Invoke)}; \"f\" and \"key\" must be the same.");
+                $"process {next.Process} hears of {Describe(next)}, but asked for {Describe(inFlight.Invoke)}{LineSuffix(inFlight.Invoke)}; \"f\" and \"key\" must be the same.");
         }
 
-        open.Completion = next;
-        process.Open = null;
+        inFlight.Completion = next;
+        process.InFlight = null;
         process.IsRetired = next.Type == HistoryEventType.Info;
         return null;
     }
 
-    private static string Name(HistoryEvent e) => e.Key is null ? e.Function : $"{e.Function} of {e.Key}";
+    private static string Describe(HistoryEvent e) => e.Key is null ? e.Function : $"{e.Function} of {e.Key}";
 
-    private static string At(HistoryEvent e) => e.Line > 0 ? $" of line {e.Line}" : "";
+    private static string LineSuffix(HistoryEvent e) => e.Line > 0 ? $" of line {e.Line}" : "";
 
-    private sealed class Process
+    private sealed class ProcessState
     {
-        public HistoryOperation? Open { get; set; }
+        public HistoryOperation? InFlight { get; set; }
 
         /// <summary>True after an unknown outcome, when the process number may not be used again.</summary>
         public bool IsRetired { get; set; }
 
-        public long Time { get; set; }
+        public long LastEventTime { get; set; }
     }
 }

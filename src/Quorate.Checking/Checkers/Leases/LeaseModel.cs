@@ -16,18 +16,18 @@ internal sealed class LeaseModel : IModel
 {
     public string Name => "lease";
 
-    public string About =>
+    public string Description =>
         "No lease expires early. The keys of a lease are deleted together, "
         + "and an expired or revoked lease never returns.";
 
     public Verdict Check(History history, CheckOptions options)
     {
         var findings = new Findings(history, options);
-        var leases = new SortedDictionary<string, State>(StringComparer.Ordinal);
+        var leases = new SortedDictionary<string, LeaseState>(StringComparer.Ordinal);
         foreach (HistoryOperation operation in history.Operations.OrderBy(o => o.Index))
         {
             string key = operation.Key ?? throw new HistoryException(operation.Invoke.Line, "\"key\" is missing; it names the lease.");
-            if (!leases.TryGetValue(key, out State? state)) { leases.Add(key, state = new State()); }
+            if (!leases.TryGetValue(key, out LeaseState? state)) { leases.Add(key, state = new LeaseState()); }
             Apply(operation, state, findings);
         }
 
@@ -35,55 +35,55 @@ internal sealed class LeaseModel : IModel
         {
             Model = Name,
             Operations = history.Operations.Count,
-            Unknown = history.Unknown,
+            UnknownCount = history.UnknownCount,
             Keys = leases.Count,
-            Figures = [Values.Count(leases.Values.Count(lease => lease.GoneBy is not null), "end")],
-            Violations = findings.All,
+            Statistics = [Values.FormatCount(leases.Values.Count(lease => lease.EndWitness is not null), "end")],
+            Violations = findings.Violations,
         };
     }
 
-    private static void Apply(HistoryOperation operation, State state, Findings findings)
+    private static void Apply(HistoryOperation operation, LeaseState state, Findings findings)
     {
         bool isOk = operation.Outcome == HistoryOutcome.Ok;
         switch (operation.Function)
         {
             case "grant":
-                state.MinLifetime = new JsonMembers(operation.Invoke.Line, operation.Invoke.Json).Number("least", 0);
+                state.MinLifetime = new JsonFields(operation.Invoke.Line, operation.Invoke.Json).GetInt64("least", 0);
                 if (isOk)
                 {
                     state.HasExisted = true;
-                    state.Extend(operation);
+                    state.Renew(operation);
                 }
 
                 break;
             case "attach":
                 if (!isOk) { break; }
                 ObservePresent(operation, state, findings);
-                state.Keys = Math.Max(state.Keys, Number(operation));
+                state.KeyCount = Math.Max(state.KeyCount, ResultOf(operation));
                 break;
             case "revoke":
                 if (operation.IsUnknown) { state.MayBeRevoked = true; }
-                else if (isOk && state.HasExisted) { (state.MayBeRevoked, state.GoneBy) = (true, operation); }
+                else if (isOk && state.HasExisted) { (state.MayBeRevoked, state.EndWitness) = (true, operation); }
                 break;
             case "renew":
                 if (!isOk) { break; }
-                if (Number(operation) == 0) { ObserveGone(operation, state, findings); }
-                else { ObservePresent(operation, state, findings); state.Extend(operation); }
+                if (ResultOf(operation) == 0) { ObserveGone(operation, state, findings); }
+                else { ObservePresent(operation, state, findings); state.Renew(operation); }
                 break;
             case "look":
                 if (!isOk) { break; }
-                long seen = Number(operation);
-                if (seen > 0)
+                long keyCount = ResultOf(operation);
+                if (keyCount > 0)
                 {
-                    if (seen < state.Keys)
+                    if (keyCount < state.KeyCount)
                     {
-                        findings.Add("keys apart", $"Of the {state.Keys} keys of the lease {operation.Key}, {seen} are there: they must vanish in one revision.", Labeled(operation));
+                        findings.Add("keys apart", $"Of the {state.KeyCount} keys of the lease {operation.Key}, {keyCount} are there: they must vanish in one revision.", Labeled(operation));
                     }
 
                     ObservePresent(operation, state, findings);
-                    state.Keys = Math.Max(state.Keys, seen); // The attach may not have been acknowledged.
+                    state.KeyCount = Math.Max(state.KeyCount, keyCount); // The attach may not have been acknowledged.
                 }
-                else if (state.Keys > 0) { ObserveGone(operation, state, findings); }
+                else if (state.KeyCount > 0) { ObserveGone(operation, state, findings); }
 
                 break;
             default:
@@ -92,49 +92,49 @@ internal sealed class LeaseModel : IModel
         }
     }
 
-    private static void ObserveGone(HistoryOperation operation, State state, Findings findings)
+    private static void ObserveGone(HistoryOperation operation, LeaseState state, Findings findings)
     {
         if (!state.HasExisted) { return; }
-        if (!state.MayBeRevoked && state.Extended is { } last && operation.Returned < state.Until)
+        if (!state.MayBeRevoked && state.LastRenewal is { } last && operation.Returned < state.MinExpiry)
         {
             findings.Add(
                 "ended early",
-                $"The lease {operation.Key} was gone at {operation.Returned}; it was renewed by an operation asked at {last.Invoked}, so it lives until {state.Until}.",
+                $"The lease {operation.Key} was gone at {operation.Returned}; it was renewed by an operation asked at {last.Invoked}, so it lives until {state.MinExpiry}.",
                 Labeled(last),
                 Labeled(operation));
         }
 
-        state.GoneBy = operation;
+        state.EndWitness = operation;
     }
 
-    private static void ObservePresent(HistoryOperation operation, State state, Findings findings)
+    private static void ObservePresent(HistoryOperation operation, LeaseState state, Findings findings)
     {
         state.HasExisted = true;
-        if (state.GoneBy is { } gone)
+        if (state.EndWitness is { } gone)
         {
             findings.Add("came back", $"The lease {operation.Key} was gone at {gone.Returned}, and is there again.", Labeled(gone), Labeled(operation));
         }
     }
 
-    private static long Number(HistoryOperation operation) => operation.Completion!.Value.GetInt64();
+    private static long ResultOf(HistoryOperation operation) => operation.Completion!.Value.GetInt64();
 
     private static (HistoryOperation Operation, string Label) Labeled(HistoryOperation operation) =>
-        (operation, operation.Outcome == HistoryOutcome.Ok && operation.Function is "renew" or "look" ? $"{operation.Function} -> {Number(operation)}" : operation.Function);
+        (operation, operation.Outcome == HistoryOutcome.Ok && operation.Function is "renew" or "look" ? $"{operation.Function} -> {ResultOf(operation)}" : operation.Function);
 
-    private sealed class State
+    private sealed class LeaseState
     {
         public long MinLifetime { get; set; }
 
-        public long Keys { get; set; }
+        public long KeyCount { get; set; }
 
         /// <summary>The earliest time at which the lease may expire.</summary>
-        public long Until { get; private set; }
+        public long MinExpiry { get; private set; }
 
-        /// <summary>The grant or renewal that determines <see cref="Until"/>.</summary>
-        public HistoryOperation? Extended { get; private set; }
+        /// <summary>The grant or renewal that determines <see cref="MinExpiry"/>.</summary>
+        public HistoryOperation? LastRenewal { get; private set; }
 
         /// <summary>The last operation that revoked the lease or found it gone, or null.</summary>
-        public HistoryOperation? GoneBy { get; set; }
+        public HistoryOperation? EndWitness { get; set; }
 
         public bool MayBeRevoked { get; set; }
 
@@ -143,11 +143,11 @@ internal sealed class LeaseModel : IModel
         /// </summary>
         public bool HasExisted { get; set; }
 
-        public void Extend(HistoryOperation by)
+        public void Renew(HistoryOperation renewal)
         {
-            if (by.Invoked + MinLifetime < Until) { return; }
-            Until = by.Invoked + MinLifetime;
-            Extended = by;
+            if (renewal.Invoked + MinLifetime < MinExpiry) { return; }
+            MinExpiry = renewal.Invoked + MinLifetime;
+            LastRenewal = renewal;
         }
     }
 }

@@ -18,7 +18,7 @@ internal sealed class LockModel : IModel
 {
     public string Name => "lock";
 
-    public string About =>
+    public string Description =>
         "No two clients provably hold a lock at the same time. Fencing tokens increase, "
         + "and a guarded resource rejects stale tokens.";
 
@@ -52,29 +52,29 @@ internal sealed class LockModel : IModel
         {
             Model = Name,
             Operations = history.Operations.Count,
-            Unknown = history.Unknown,
+            UnknownCount = history.UnknownCount,
             Keys = locks.Count,
-            Figures = [Values.Count(holds, "certain hold")],
-            Violations = findings.All,
+            Statistics = [Values.FormatCount(holds, "certain hold")],
+            Violations = findings.Violations,
         };
     }
 
     private static List<Hold> CertainHolds(List<HistoryOperation> operations)
     {
         var holds = new List<Hold>();
-        var open = new Dictionary<int, List<Hold>>();
+        var openHolds = new Dictionary<int, List<Hold>>();
         foreach (HistoryOperation operation in operations.OrderBy(o => o.Index))
         {
             if (operation.Function == "acquire" && operation.Outcome == HistoryOutcome.Ok)
             {
-                long ttl = new JsonMembers(operation.Invoke.Line, operation.Invoke.Json).Number("ttl", long.MaxValue);
+                long ttl = new JsonFields(operation.Invoke.Line, operation.Invoke.Json).GetInt64("ttl", long.MaxValue);
                 long until = ttl > long.MaxValue - operation.Invoked ? long.MaxValue : operation.Invoked + ttl;
                 var hold = new Hold(operation, operation.Returned) { Until = until };
                 holds.Add(hold);
-                if (!open.TryGetValue(operation.Process, out List<Hold>? mine)) { open.Add(operation.Process, mine = []); }
-                mine.Add(hold);
+                if (!openHolds.TryGetValue(operation.Process, out List<Hold>? clientHolds)) { openHolds.Add(operation.Process, clientHolds = []); }
+                clientHolds.Add(hold);
             }
-            else if (operation.Function == "release" && open.Remove(operation.Process, out List<Hold>? held))
+            else if (operation.Function == "release" && openHolds.Remove(operation.Process, out List<Hold>? held))
             {
                 foreach (Hold hold in held) { hold.Until = Math.Min(hold.Until, operation.Invoked); }
             }
@@ -86,11 +86,11 @@ internal sealed class LockModel : IModel
     // In order of start time, compares each hold with the earlier hold of another client that ends last.
     private static void CheckHolders(string key, List<Hold> holds, Findings findings)
     {
-        Hold? longest = null;
-        Hold? longestOther = null;
+        Hold? latest = null;
+        Hold? latestOther = null;
         foreach (Hold hold in holds)
         {
-            Hold? other = longest?.Acquire.Process == hold.Acquire.Process ? longestOther : longest;
+            Hold? other = latest?.Acquire.Process == hold.Acquire.Process ? latestOther : latest;
             if (other is not null && other.Until > hold.From)
             {
                 findings.Add(
@@ -100,12 +100,12 @@ internal sealed class LockModel : IModel
                     Labeled(hold.Acquire));
             }
 
-            if (longest is null || hold.Until > longest.Until)
+            if (latest is null || hold.Until > latest.Until)
             {
-                if (longest is not null && longest.Acquire.Process != hold.Acquire.Process) { longestOther = longest; }
-                longest = hold;
+                if (latest is not null && latest.Acquire.Process != hold.Acquire.Process) { latestOther = latest; }
+                latest = hold;
             }
-            else if (hold.Acquire.Process != longest.Acquire.Process && (longestOther is null || hold.Until > longestOther.Until)) { longestOther = hold; }
+            else if (hold.Acquire.Process != latest.Acquire.Process && (latestOther is null || hold.Until > latestOther.Until)) { latestOther = hold; }
         }
     }
 
@@ -114,14 +114,14 @@ internal sealed class LockModel : IModel
         (HistoryOperation Operation, long Token)[] issued =
         [
             .. operations.Where(o => o.Function == "acquire" && o.Outcome == HistoryOutcome.Ok)
-                .Select(o => (o, Token: new JsonMembers(o.Completion!.Line, o.Completion.Json).Number("token", -1))).Where(g => g.Token >= 0),
+                .Select(o => (o, Token: new JsonFields(o.Completion!.Line, o.Completion.Json).GetInt64("token", -1))).Where(g => g.Token >= 0),
         ];
-        foreach (IGrouping<long, (HistoryOperation Operation, long Token)> same in issued.GroupBy(g => g.Token).Where(g => g.Count() > 1))
+        foreach (IGrouping<long, (HistoryOperation Operation, long Token)> duplicates in issued.GroupBy(g => g.Token).Where(g => g.Count() > 1))
         {
             findings.Add(
                 "token given twice",
-                $"Two acquires of the lock {key} were given the token {same.Key}; a resource cannot tell their holders apart.",
-                [.. same.Take(2).Select(g => Labeled(g.Operation))]);
+                $"Two acquires of the lock {key} were given the token {duplicates.Key}; a resource cannot tell their holders apart.",
+                [.. duplicates.Take(2).Select(g => Labeled(g.Operation))]);
         }
 
         CheckIncreasing(issued, isStrict: true, findings, "token goes back", (earlier, later) =>
@@ -131,7 +131,7 @@ internal sealed class LockModel : IModel
     private static void CheckUses(string key, List<HistoryOperation> operations, Findings findings) => CheckIncreasing(
         [
             .. operations.Where(o => o.Function == "use" && o.Outcome == HistoryOutcome.Ok)
-                .Select(o => (o, new JsonMembers(o.Invoke.Line, o.Invoke.Json).Number("token"))),
+                .Select(o => (o, new JsonFields(o.Invoke.Line, o.Invoke.Json).GetInt64("token"))),
         ],
         isStrict: false,
         findings,
@@ -141,21 +141,21 @@ internal sealed class LockModel : IModel
     // An operation that starts after another has completed must have a higher token, or at least an equal one if not
     // strict.
     private static void CheckIncreasing(
-        (HistoryOperation Operation, long Token)[] tokens, bool isStrict, Findings findings, string rule, Func<long, long, string> sentence)
+        (HistoryOperation Operation, long Token)[] tokens, bool isStrict, Findings findings, string rule, Func<long, long, string> message)
     {
         (HistoryOperation Operation, long Token)[] byReturn = [.. tokens.OrderBy(t => t.Operation.Returned)];
-        (HistoryOperation? Operation, long Token) greatest = (null, -1);
+        (HistoryOperation? Operation, long Token) highest = (null, -1);
         int next = 0;
         foreach ((HistoryOperation operation, long token) in tokens.OrderBy(t => t.Operation.Invoked))
         {
             for (; byReturn[next].Operation.Returned < operation.Invoked; next++)
             {
-                if (byReturn[next].Token > greatest.Token) { greatest = byReturn[next]; }
+                if (byReturn[next].Token > highest.Token) { highest = byReturn[next]; }
             }
 
-            if (greatest.Operation is { } earlier && (token < greatest.Token || (isStrict && token == greatest.Token)))
+            if (highest.Operation is { } earlier && (token < highest.Token || (isStrict && token == highest.Token)))
             {
-                findings.Add(rule, sentence(greatest.Token, token), Labeled(earlier), Labeled(operation));
+                findings.Add(rule, message(highest.Token, token), Labeled(earlier), Labeled(operation));
             }
         }
     }
@@ -165,8 +165,8 @@ internal sealed class LockModel : IModel
     private static (HistoryOperation Operation, string Label) Labeled(HistoryOperation operation)
     {
         HistoryEvent tokenLine = operation.Function == "use" ? operation.Invoke : operation.Completion!;
-        var members = new JsonMembers(tokenLine.Line, tokenLine.Json);
-        return (operation, $"{operation.Function} {operation.Key}" + (members.Has("token") ? $": token {members.Number("token")}" : ""));
+        var members = new JsonFields(tokenLine.Line, tokenLine.Json);
+        return (operation, $"{operation.Function} {operation.Key}" + (members.Has("token") ? $": token {members.GetInt64("token")}" : ""));
     }
 
     /// <summary>The interval in which one client certainly held a lock.</summary>

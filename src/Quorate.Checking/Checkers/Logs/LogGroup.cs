@@ -6,12 +6,13 @@ namespace Quorate.Checking.Checkers;
 /// </summary>
 /// <param name="Operation">The operation.</param>
 /// <param name="Generation">The generation of the group.</param>
-/// <param name="By">The member's id.</param>
+/// <param name="MemberId">The member's id.</param>
 /// <param name="Offset">The committed offset that the member fetched, where it starts to read.</param>
 /// <param name="FetchedAt">
 /// The time at which it requested that offset. The response need not reflect a commit that completed later.
 /// </param>
-internal sealed record LogMember(HistoryOperation Operation, long Generation, string By, long Offset, long FetchedAt);
+internal sealed record LogAssignment(
+    HistoryOperation Operation, long Generation, string MemberId, long Offset, long FetchedAt);
 
 /// <summary>
 /// An offset commit by a group member. The history records it under a different process number than the member's polls.
@@ -19,24 +20,24 @@ internal sealed record LogMember(HistoryOperation Operation, long Generation, st
 /// <param name="Operation">The operation.</param>
 /// <param name="Generation">The last generation that the member knew.</param>
 /// <param name="Offset">The next offset to be read.</param>
-/// <param name="By">The member, if each member has its own generation, as in KIP-848; otherwise null.</param>
-internal sealed record LogCommit(HistoryOperation Operation, long Generation, long Offset, string? By);
+/// <param name="MemberId">The member, if each member has its own generation, as in KIP-848; otherwise null.</param>
+internal sealed record LogCommit(HistoryOperation Operation, long Generation, long Offset, string? MemberId);
 
 /// <summary>
 /// Checks the single consumer group of a history. A partition has one owner per generation, which starts at the
 /// committed offset. The group skips no record that no member received. In a consume-transform-produce workload, each
 /// output record names its input in the field <c>of</c>, and each consumed record must have exactly one output.
 /// </summary>
-internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Findings findings)
+internal sealed class ConsumerGroupRules(IReadOnlyCollection<LogPartition> partitions, Findings findings)
 {
     /// <summary>Runs all checks.</summary>
     public void Check()
     {
-        foreach (LogPartition partition in partitions.Where(static partition => partition.Members.Count > 0))
+        foreach (LogPartition partition in partitions.Where(static partition => partition.Assignments.Count > 0))
         {
             CheckOwners(partition);
             CheckGenerations(partition);
-            foreach (LogMember member in partition.Members) { CheckStartOffset(partition, member); }
+            foreach (LogAssignment assignment in partition.Assignments) { CheckStartOffset(partition, assignment); }
             CheckNoneSkipped(partition);
         }
 
@@ -45,12 +46,17 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
 
     private void CheckOwners(LogPartition partition)
     {
-        foreach (IGrouping<long, LogMember> generation in partition.Members.GroupBy(static member => member.Generation))
+        foreach (IGrouping<long, LogAssignment> generation in partition.Assignments.GroupBy(
+            static assignment => assignment.Generation))
         {
-            LogMember first = generation.First();
-            if (generation.FirstOrDefault(member => member.By != first.By) is not { } other) { continue; }
+            LogAssignment first = generation.First();
+            if (generation.FirstOrDefault(assignment => assignment.MemberId != first.MemberId) is not { } other)
+            {
+                continue;
+            }
+
             findings.Add(
-                "two owners", $"In generation {generation.Key} the partition {partition.Name} belonged to {first.By} and to {other.By}.", LogPartition.Labeled(first.Operation), LogPartition.Labeled(other.Operation));
+                "two owners", $"In generation {generation.Key} the partition {partition.Name} belonged to {first.MemberId} and to {other.MemberId}.", LogPartition.Labeled(first.Operation), LogPartition.Labeled(other.Operation));
         }
     }
 
@@ -60,11 +66,13 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
     {
         foreach (LogCommit commit in partition.Commits.Where(static commit => commit.Operation.Outcome == HistoryOutcome.Ok))
         {
-            IEnumerable<LogMember> successors = commit.By is null
-                ? partitions.SelectMany(static each => each.Members).Where(each => each.Generation > commit.Generation)
-                : partition.Members.Where(each => each.Generation >= commit.Generation && each.By != commit.By);
-            LogMember? newer =
-                successors.FirstOrDefault(member => member.Operation.Returned < commit.Operation.Invoked);
+            IEnumerable<LogAssignment> successors = commit.MemberId is null
+                ? partitions.SelectMany(static other => other.Assignments).Where(
+                    other => other.Generation > commit.Generation)
+                : partition.Assignments.Where(
+                    other => other.Generation >= commit.Generation && other.MemberId != commit.MemberId);
+            LogAssignment? newer =
+                successors.FirstOrDefault(assignment => assignment.Operation.Returned < commit.Operation.Invoked);
             if (newer is null) { continue; }
             findings.Add(
                 "commit of an old generation", $"The group was in generation {newer.Generation}, and took offset {commit.Offset} of {partition.Name} from a member of generation {commit.Generation}.",
@@ -75,38 +83,39 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
     // A member must start at an offset that was committed, and not before the last acknowledged commit that precedes
     // its assignment. The exception is a commit of unknown outcome, which may take effect late and lower the offset. It
     // cannot do so after another member's commit in a later generation.
-    private void CheckStartOffset(LogPartition partition, LogMember member)
+    private void CheckStartOffset(LogPartition partition, LogAssignment assignment)
     {
         LogCommit? last = partition.Commits
             .Where(commit => commit.Operation.Outcome == HistoryOutcome.Ok
-                && (commit.Generation < member.Generation || (commit.Generation == member.Generation && commit.Operation.Returned < member.FetchedAt)))
+                && (commit.Generation < assignment.Generation || (commit.Generation == assignment.Generation && commit.Operation.Returned < assignment.FetchedAt)))
             .MaxBy(static commit => (commit.Generation, commit.Operation.Invoked));
-        LogCommit[] matching = [.. partition.Commits.Where(commit => commit.Offset == member.Offset && commit.Operation.Outcome != HistoryOutcome.Failed)];
-        if (last is not null && member.Offset < last.Offset && !matching.Any(commit => commit.Operation.IsUnknown
-            && (commit.Generation >= last.Generation || (commit.By is not null && commit.By == last.By))))
+        LogCommit[] matching = [.. partition.Commits.Where(commit => commit.Offset == assignment.Offset && commit.Operation.Outcome != HistoryOutcome.Failed)];
+        if (last is not null && assignment.Offset < last.Offset && !matching.Any(commit => commit.Operation.IsUnknown
+            && (commit.Generation >= last.Generation
+                || (commit.MemberId is not null && commit.MemberId == last.MemberId))))
         {
             findings.Add(
-                "commit lost", $"The group was at offset {last.Offset} of {partition.Name}, and a later member began at offset {member.Offset}.",
-                LogPartition.Labeled(last.Operation), LogPartition.Labeled(member.Operation));
+                "commit lost", $"The group was at offset {last.Offset} of {partition.Name}, and a later member began at offset {assignment.Offset}.",
+                LogPartition.Labeled(last.Operation), LogPartition.Labeled(assignment.Operation));
         }
-        else if (member.Offset > 0 && matching.Length == 0)
+        else if (assignment.Offset > 0 && matching.Length == 0)
         {
             findings.Add(
                 "invented commit",
-                $"A member began at offset {member.Offset} of {partition.Name}, which no member had committed.",
-                LogPartition.Labeled(member.Operation));
+                $"A member began at offset {assignment.Offset} of {partition.Name}, which no member had committed.",
+                LogPartition.Labeled(assignment.Operation));
         }
     }
 
     private void CheckNoneSkipped(LogPartition partition)
     {
-        LogMember furthest = partition.Members.MaxBy(static member => member.Offset)!;
+        LogAssignment furthest = partition.Assignments.MaxBy(static assignment => assignment.Offset)!;
         HashSet<long> polled = partition.PolledOffsets;
-        (long offset, string value, HistoryOperation by) = partition.Known.FirstOrDefault(record => record.Offset < furthest.Offset && !polled.Contains(record.Offset));
-        if (by is null) { return; }
+        (long offset, string value, HistoryOperation witness) = partition.KnownRecords.FirstOrDefault(record => record.Offset < furthest.Offset && !polled.Contains(record.Offset));
+        if (witness is null) { return; }
         findings.Add(
             "record passed by", $"The group is at offset {furthest.Offset} of {partition.Name}, and none of its members was given {value} at offset {offset}.",
-            LogPartition.Labeled(by), LogPartition.Labeled(furthest.Operation));
+            LogPartition.Labeled(witness), LogPartition.Labeled(furthest.Operation));
     }
 
     private void CheckOutputs()
@@ -115,26 +124,26 @@ internal sealed class LogGroup(IReadOnlyCollection<LogPartition> partitions, Fin
         bool hasOutputs = false;
         foreach (LogPartition partition in partitions)
         {
-            hasOutputs |= partition.Sends.Values.Any(static send => OriginOf(send) is not null);
-            foreach ((_, string value, _) in partition.Known)
+            hasOutputs |= partition.Sends.Values.Any(static send => InputOf(send) is not null);
+            foreach ((_, string value, _) in partition.KnownRecords)
             {
                 HistoryOperation send = partition.Sends[value];
-                if (OriginOf(send) is not { } origin || outputs.TryAdd(origin, send)) { continue; }
-                findings.Add("work done twice", $"{Values.TextOf(outputs[origin].Invoke.Value)} and {value} are both there, and were both written for {origin}.", LogPartition.Labeled(outputs[origin]), LogPartition.Labeled(send));
+                if (InputOf(send) is not { } input || outputs.TryAdd(input, send)) { continue; }
+                findings.Add("work done twice", $"{Values.CanonicalText(outputs[input].Invoke.Value)} and {value} are both there, and were both written for {input}.", LogPartition.Labeled(outputs[input]), LogPartition.Labeled(send));
             }
         }
 
         if (!hasOutputs) { return; }
-        foreach (LogPartition partition in partitions.Where(static partition => partition.Members.Count > 0))
+        foreach (LogPartition partition in partitions.Where(static partition => partition.Assignments.Count > 0))
         {
-            LogMember furthest = partition.Members.MaxBy(static member => member.Offset)!;
-            (long offset, string value, HistoryOperation by) = partition.Known.FirstOrDefault(record => record.Offset < furthest.Offset && !outputs.ContainsKey(record.Value));
-            if (by is null) { continue; }
+            LogAssignment furthest = partition.Assignments.MaxBy(static assignment => assignment.Offset)!;
+            (long offset, string value, HistoryOperation witness) = partition.KnownRecords.FirstOrDefault(record => record.Offset < furthest.Offset && !outputs.ContainsKey(record.Value));
+            if (witness is null) { continue; }
             findings.Add(
                 "work lost", $"The group is at offset {furthest.Offset} of {partition.Name}, and what was written for {value} at offset {offset} is not there.",
-                LogPartition.Labeled(by), LogPartition.Labeled(furthest.Operation));
+                LogPartition.Labeled(witness), LogPartition.Labeled(furthest.Operation));
         }
     }
 
-    private static string? OriginOf(HistoryOperation send) => Values.TextOf(send.Invoke.Member("of"));
+    private static string? InputOf(HistoryOperation send) => Values.CanonicalText(send.Invoke.GetField("of"));
 }

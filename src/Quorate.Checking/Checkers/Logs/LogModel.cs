@@ -10,13 +10,13 @@ namespace Quorate.Checking.Checkers;
 /// <remarks>
 /// Each value is sent once in a history. Offsets may have gaps, and no record is deleted. An unanswered send may or may
 /// not take effect. A <c>send</c> may name an ordered producer and a sequence number (<c>by</c>, <c>number</c>), and a
-/// transaction (<c>txn</c>; see <see cref="LogTransactions"/>). <see cref="LogGroup"/> checks consumer groups.
+/// transaction (<c>txn</c>; see <see cref="LogTransactions"/>). <see cref="ConsumerGroupRules"/> checks consumer groups.
 /// </remarks>
 internal sealed class LogModel : IModel
 {
     public string Name => "log";
 
-    public string About =>
+    public string Description =>
         "A partitioned log never loses, duplicates or reorders acknowledged records. "
         + "It returns only records that were sent, and consumers skip none.";
 
@@ -28,20 +28,20 @@ internal sealed class LogModel : IModel
         {
             string key = operation.Key ?? throw new HistoryException(operation.Invoke.Line, "\"key\" is missing; it names the partition.");
             if (!partitions.TryGetValue(key, out LogPartition? partition)) { partitions.Add(key, partition = new LogPartition(key, findings)); }
-            partition.Take(operation);
+            partition.Add(operation);
         }
 
         foreach (LogPartition partition in partitions.Values) { partition.Check(); }
-        if (findings.All.Count == 0) { LogTransactions.Check(partitions.Values, findings); }
-        if (findings.All.Count == 0) { new LogGroup(partitions.Values, findings).Check(); }
+        if (findings.Violations.Count == 0) { LogTransactions.Check(partitions.Values, findings); }
+        if (findings.Violations.Count == 0) { new ConsumerGroupRules(partitions.Values, findings).Check(); }
         return new Verdict
         {
             Model = Name,
             Operations = history.Operations.Count,
-            Unknown = history.Unknown,
+            UnknownCount = history.UnknownCount,
             Keys = partitions.Count,
-            Figures = [Values.Count(partitions.Values.Sum(p => p.Acknowledged), "acknowledged record"), $"{partitions.Values.Sum(p => p.Read)} read"],
-            Violations = findings.All,
+            Statistics = [Values.FormatCount(partitions.Values.Sum(p => p.AcknowledgedCount), "acknowledged record"), $"{partitions.Values.Sum(p => p.ReadCount)} read"],
+            Violations = findings.Violations,
         };
     }
 }
@@ -62,13 +62,13 @@ internal sealed class LogPartition(string name, Findings findings)
     public string Name => name;
 
     /// <summary>The records known to exist, sorted by offset.</summary>
-    public IEnumerable<(long Offset, string Value, HistoryOperation By)> Known => _records.Select(static record => (record.Key, record.Value.Value, record.Value.By));
+    public IEnumerable<(long Offset, string Value, HistoryOperation By)> KnownRecords => _records.Select(static record => (record.Key, record.Value.Value, record.Value.By));
 
     /// <summary>The offsets that polls returned.</summary>
     public HashSet<long> PolledOffsets => [.. _reads.Where(static read => read.Operation.Function == "poll").SelectMany(static read => read.Records.Select(static record => record.Offset))];
 
     /// <summary>The assignments of this partition to group members.</summary>
-    public List<LogMember> Members { get; } = [];
+    public List<LogAssignment> Assignments { get; } = [];
 
     /// <summary>The group's offset commits.</summary>
     public List<LogCommit> Commits { get; } = [];
@@ -86,9 +86,9 @@ internal sealed class LogPartition(string name, Findings findings)
     public Dictionary<string, HistoryOperation> FirstConfirmations()
     {
         var first = new Dictionary<string, HistoryOperation>();
-        IEnumerable<(HistoryOperation Operation, string Value)> told = _acknowledged.Select(static send => (send.Operation, send.Value))
+        IEnumerable<(HistoryOperation Operation, string Value)> confirmations = _acknowledged.Select(static send => (send.Operation, send.Value))
             .Concat(_reads.SelectMany(static read => read.Records.Select(record => (read.Operation, record.Value))));
-        foreach ((HistoryOperation operation, string value) in told)
+        foreach ((HistoryOperation operation, string value) in confirmations)
         {
             if (!first.TryGetValue(value, out HistoryOperation? known) || operation.Returned < known.Returned) { first[value] = operation; }
         }
@@ -97,23 +97,23 @@ internal sealed class LogPartition(string name, Findings findings)
     }
 
     /// <summary>The number of acknowledged sends.</summary>
-    public int Acknowledged => _acknowledged.Count;
+    public int AcknowledgedCount => _acknowledged.Count;
 
     /// <summary>The number of records in all polls and drains.</summary>
-    public int Read => _reads.Sum(r => r.Records.Length);
+    public int ReadCount => _reads.Sum(r => r.Records.Length);
 
     /// <summary>Adds the next operation. The operations of each process must be in request order.</summary>
-    public void Take(HistoryOperation operation)
+    public void Add(HistoryOperation operation)
     {
-        var request = new JsonMembers(operation.Invoke.Line, operation.Invoke.Json);
+        var request = new JsonFields(operation.Invoke.Line, operation.Invoke.Json);
         switch (operation.Function)
         {
             case "send":
-                string value = Values.TextOf(operation.Invoke.Value) ?? throw request.Bad("send has no \"value\"; it is the record");
-                if (!_sends.TryAdd(value, operation)) { throw request.Bad($"{value} is sent a second time; give every record a value of its own"); }
+                string value = Values.CanonicalText(operation.Invoke.Value) ?? throw request.Error("send has no \"value\"; it is the record");
+                if (!_sends.TryAdd(value, operation)) { throw request.Error($"{value} is sent a second time; give every record a value of its own"); }
                 if (operation.Outcome == HistoryOutcome.Ok)
                 {
-                    _acknowledged.Add((operation, new JsonMembers(operation.Completion!.Line, operation.Completion.Json).Number("offset"), value));
+                    _acknowledged.Add((operation, new JsonFields(operation.Completion!.Line, operation.Completion.Json).GetInt64("offset"), value));
                 }
 
                 break;
@@ -122,19 +122,19 @@ internal sealed class LogPartition(string name, Findings findings)
                 break;
             case "assign":
                 if (operation.Outcome != HistoryOutcome.Ok) { break; }
-                _reads.Add(new LogRead(operation, [], request.Has("offset") ? request.Number("offset") : null));
+                _reads.Add(new LogRead(operation, [], request.Has("offset") ? request.GetInt64("offset") : null));
                 if (!request.Has("generation")) { break; }
-                Members.Add(new LogMember(
-                    operation, request.Number("generation"), request.Text("by"), request.Number("offset"),
-                    request.Has("asked") ? request.Number("asked") : operation.Invoked));
+                Assignments.Add(new LogAssignment(
+                    operation, request.GetInt64("generation"), request.GetString("by"), request.GetInt64("offset"),
+                    request.Has("asked") ? request.GetInt64("asked") : operation.Invoked));
                 break;
             case "commit":
-                long offset = operation.Invoke.Value is { ValueKind: JsonValueKind.Number } told && told.TryGetInt64(out long number) ? number : throw request.Bad("commit has no \"value\"; it is the next offset to be read");
-                string? by = request.Has("by") ? request.Text("by") : null;
-                Commits.Add(new LogCommit(operation, request.Number("generation"), offset, by));
+                long offset = operation.Invoke.Value is { ValueKind: JsonValueKind.Number } json && json.TryGetInt64(out long number) ? number : throw request.Error("commit has no \"value\"; it is the next offset to be read");
+                string? memberId = request.Has("by") ? request.GetString("by") : null;
+                Commits.Add(new LogCommit(operation, request.GetInt64("generation"), offset, memberId));
                 break;
             default:
-                throw request.Bad($"the log model knows send, poll, drain, assign and commit, and this is \"{operation.Function}\"");
+                throw request.Error($"the log model knows send, poll, drain, assign and commit, and this is \"{operation.Function}\"");
         }
     }
 
@@ -151,31 +151,31 @@ internal sealed class LogPartition(string name, Findings findings)
             }
         }
 
-        if (findings.All.Count > 0) { return; }
+        if (findings.Violations.Count > 0) { return; }
         CheckSendOrder();
         CheckProducers();
         CheckDrains();
         CheckConsumers();
     }
 
-    private void AddRecord(long offset, string value, HistoryOperation by)
+    private void AddRecord(long offset, string value, HistoryOperation witness)
     {
-        if (!_records.TryAdd(offset, (value, by)) && _records[offset].Value != value)
+        if (!_records.TryAdd(offset, (value, witness)) && _records[offset].Value != value)
         {
             findings.Add(
                 "two values at one offset",
                 $"Offset {offset} of the log {name} was {_records[offset].Value} for one client and {value} for another.",
                 Labeled(_records[offset].By),
-                Labeled(by));
+                Labeled(witness));
         }
 
-        if (!_offsets.TryAdd(value, (offset, by)) && _offsets[value].Offset != offset)
+        if (!_offsets.TryAdd(value, (offset, witness)) && _offsets[value].Offset != offset)
         {
             findings.Add(
                 "doubled record",
                 $"{value} was sent once to the log {name}, and stands at offset {_offsets[value].Offset} and at offset {offset}.",
                 Labeled(_offsets[value].By),
-                Labeled(by));
+                Labeled(witness));
         }
     }
 
@@ -228,20 +228,20 @@ internal sealed class LogPartition(string name, Findings findings)
         foreach ((long offset, (string value, _)) in _records)
         {
             HistoryOperation send = _sends[value];
-            var request = new JsonMembers(send.Invoke.Line, send.Invoke.Json);
+            var request = new JsonFields(send.Invoke.Line, send.Invoke.Json);
             if (!request.Has("by")) { continue; }
-            string by = Values.TextOf(send.Invoke.Member("by"))!;
-            long number = request.Number("number");
-            if (last.TryGetValue(by, out (long Number, string Value) before) && number < before.Number)
+            string producer = Values.CanonicalText(send.Invoke.GetField("by"))!;
+            long number = request.GetInt64("number");
+            if (last.TryGetValue(producer, out (long Number, string Value) before) && number < before.Number)
             {
                 findings.Add(
                     "producer's order lost",
-                    $"Producer {by} sent {value} to the log {name} before {before.Value}, and it stands behind it, at offset {offset}.",
+                    $"Producer {producer} sent {value} to the log {name} before {before.Value}, and it stands behind it, at offset {offset}.",
                     Labeled(send),
                     Labeled(_sends[before.Value]));
             }
 
-            last[by] = (number, value);
+            last[producer] = (number, value);
         }
     }
 
@@ -277,7 +277,7 @@ internal sealed class LogPartition(string name, Findings findings)
             {
                 if (read.Operation.Function == "assign")
                 {
-                    (last, before) = (read.From - 1, null);
+                    (last, before) = (read.StartOffset - 1, null);
                     continue;
                 }
 
@@ -286,7 +286,7 @@ internal sealed class LogPartition(string name, Findings findings)
                 long? position = isDrain ? -1 : last;
                 foreach ((long offset, string value) in read.Records)
                 {
-                    if (position is { } previous && !CheckStep(read.Operation, before, previous, offset, value, known)) { return; }
+                    if (position is { } previous && !CheckNextOffset(read.Operation, before, previous, offset, value, known)) { return; }
                     (position, before) = (offset, read.Operation);
                 }
 
@@ -295,51 +295,53 @@ internal sealed class LogPartition(string name, Findings findings)
         }
     }
 
-    private bool CheckStep(HistoryOperation read, HistoryOperation? before, long previous, long offset, string value, long[] known)
+    private bool CheckNextOffset(HistoryOperation read, HistoryOperation? before, long previous, long offset, string value, long[] known)
     {
         if (offset <= previous)
         {
-            findings.Add("reading goes back", $"A consumer of the log {name} had read up to offset {previous}, and was given {value} at offset {offset}.", Steps());
+            findings.Add("reading goes back", $"A consumer of the log {name} had read up to offset {previous}, and was given {value} at offset {offset}.", LabeledReads());
             return false;
         }
 
         int found = Array.BinarySearch(known, previous + 1);
         int next = found >= 0 ? found : ~found;
         if (known[next] >= offset) { return true; }
-        (string skipped, HistoryOperation by) = _records[known[next]];
+        (string skipped, HistoryOperation witness) = _records[known[next]];
         findings.Add(
-            by.Function == "send" ? "lost record" : "skipped record",
+            witness.Function == "send" ? "lost record" : "skipped record",
             $"A consumer of the log {name} went from offset {previous} to {offset}, past {skipped} at offset {known[next]}.",
-            [Labeled(by), .. Steps()]);
+            [Labeled(witness), .. LabeledReads()]);
         return false;
 
-        (HistoryOperation, string)[] Steps() => before is null ? [Labeled(read)] : [Labeled(before), Labeled(read)];
+        (HistoryOperation, string)[] LabeledReads() =>
+            before is null ? [Labeled(read)] : [Labeled(before), Labeled(read)];
     }
 
     private static (long Offset, string Value)[] Records(HistoryEvent answer)
     {
-        JsonElement list = answer.Member("records");
-        if (list.ValueKind != JsonValueKind.Array) { throw Bad(); }
+        JsonElement list = answer.GetField("records");
+        if (list.ValueKind != JsonValueKind.Array) { throw InvalidRecords(); }
         return [.. list.EnumerateArray().Select(record =>
             record.ValueKind == JsonValueKind.Array && record.GetArrayLength() == 2 && record[0].ValueKind == JsonValueKind.Number
-            && record[0].TryGetInt64(out long offset) && offset >= 0 && Values.TextOf(record[1]) is { } value
+            && record[0].TryGetInt64(out long offset) && offset >= 0 && Values.CanonicalText(record[1]) is { } value
                 ? (offset, value)
-                : throw Bad())];
+                : throw InvalidRecords())];
 
-        HistoryException Bad() => new(answer.Line, "\"records\" must be a list of [offset, value].");
+        HistoryException InvalidRecords() => new(answer.Line, "\"records\" must be a list of [offset, value].");
     }
 
     /// <summary>Returns an operation with its label for diagrams.</summary>
     public static (HistoryOperation Operation, string Label) Labeled(HistoryOperation operation) => (operation, operation.Function switch
     {
         "send" when operation.Outcome == HistoryOutcome.Ok =>
-            $"send {Values.TextOf(operation.Invoke.Value)}: offset {operation.Completion!.Member("offset").GetRawText()}",
-        "send" => $"send {Values.TextOf(operation.Invoke.Value)}: {(operation.IsUnknown ? "no answer" : "failed")}",
-        "assign" => $"assign: generation {operation.Invoke.Member("generation")}, from {operation.Invoke.Member("offset")}",
-        "commit" => $"commit {operation.Invoke.Value} in generation {operation.Invoke.Member("generation")}{(operation.IsUnknown ? ": no answer" : "")}",
-        _ => $"{operation.Function}: {Values.List([.. Records(operation.Completion!).Select(r => $"{r.Offset}={r.Value}")], shown: 5)}",
+            $"send {Values.CanonicalText(operation.Invoke.Value)}: offset {operation.Completion!.GetField("offset").GetRawText()}",
+        "send" =>
+            $"send {Values.CanonicalText(operation.Invoke.Value)}: {(operation.IsUnknown ? "no answer" : "failed")}",
+        "assign" => $"assign: generation {operation.Invoke.GetField("generation")}, from {operation.Invoke.GetField("offset")}",
+        "commit" => $"commit {operation.Invoke.Value} in generation {operation.Invoke.GetField("generation")}{(operation.IsUnknown ? ": no answer" : "")}",
+        _ => $"{operation.Function}: {Values.FormatList([.. Records(operation.Completion!).Select(r => $"{r.Offset}={r.Value}")], maxItems: 5)}",
     });
 
     // A poll or drain with its records, or an assign with the offset at which the consumer starts.
-    private sealed record LogRead(HistoryOperation Operation, (long Offset, string Value)[] Records, long? From);
+    private sealed record LogRead(HistoryOperation Operation, (long Offset, string Value)[] Records, long? StartOffset);
 }

@@ -14,31 +14,33 @@ internal static class LogTransactions
 {
     public static void Check(IReadOnlyCollection<LogPartition> partitions, Findings findings)
     {
-        ImmutableArray<Part> parts = [.. partitions.SelectMany(static partition =>
+        ImmutableArray<TxnRecord> records = [.. partitions.SelectMany(static partition =>
         {
             Dictionary<string, HistoryOperation> confirmations = partition.FirstConfirmations();
-            return partition.Sends.Where(static send => Values.TextOf(send.Value.Invoke.Member("txn")) is not null)
-                .Select(send => new Part(partition, send.Key, send.Value, confirmations.GetValueOrDefault(send.Key)));
+            return partition.Sends.Where(
+                static send => Values.CanonicalText(send.Value.Invoke.GetField("txn")) is not null)
+                .Select(
+                    send => new TxnRecord(partition, send.Key, send.Value, confirmations.GetValueOrDefault(send.Key)));
         })];
         var drains = partitions.ToDictionary(static partition => partition, static partition => partition.Drains.ToArray());
-        foreach (IGrouping<string, Part> transaction in parts.GroupBy(static part => Values.TextOf(part.Send.Invoke.Member("txn"))!))
+        foreach (IGrouping<string, TxnRecord> transaction in records.GroupBy(static record => Values.CanonicalText(record.Send.Invoke.GetField("txn"))!))
         {
-            if (transaction.Where(static part => part.Confirmation is not null).MinBy(static part => part.Confirmation!.Returned) is not { } first) { continue; }
-            foreach (Part part in transaction)
+            if (transaction.Where(static record => record.Confirmation is not null).MinBy(static record => record.Confirmation!.Returned) is not { } first) { continue; }
+            foreach (TxnRecord record in transaction)
             {
-                (HistoryOperation? drain, _) = Array.Find(drains[part.Partition], drain => drain.Operation.Invoked > first.Confirmation!.Returned && !drain.Values.Contains(part.Value));
+                (HistoryOperation? drain, _) = Array.Find(drains[record.Partition], drain => drain.Operation.Invoked > first.Confirmation!.Returned && !drain.Values.Contains(record.Value));
                 if (drain is null) { continue; }
                 findings.Add(
                     "torn transaction",
-                    $"{first.Value} in the log {first.Partition.Name} and {part.Value} in the log {part.Partition.Name} are of one transaction, and only the first is there.",
+                    $"{first.Value} in the log {first.Partition.Name} and {record.Value} in the log {record.Partition.Name} are of one transaction, and only the first is there.",
                     LogPartition.Labeled(first.Confirmation!),
-                    LogPartition.Labeled(part.Send),
+                    LogPartition.Labeled(record.Send),
                     LogPartition.Labeled(drain));
             }
         }
     }
 
     // A record sent in a transaction. Confirmation is the first operation that acknowledged or read it, or null.
-    private sealed record Part(
+    private sealed record TxnRecord(
         LogPartition Partition, string Value, HistoryOperation Send, HistoryOperation? Confirmation);
 }

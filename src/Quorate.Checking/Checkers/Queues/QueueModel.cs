@@ -11,130 +11,142 @@ internal sealed class QueueModel : IModel
 {
     public string Name => "queue";
 
-    public string About =>
+    public string Description =>
         "Each element of a queue is popped at most once and in order. No element is lost, "
         + "and no pop misses an available element.";
 
     public Verdict Check(History history, CheckOptions options)
     {
         var findings = new Findings(history, options);
-        var queues = new SortedDictionary<string, OneQueue>(StringComparer.Ordinal);
+        var queues = new SortedDictionary<string, QueueHistory>(StringComparer.Ordinal);
         foreach (HistoryOperation operation in history.Operations)
         {
             string key = operation.Key ?? throw new HistoryException(operation.Invoke.Line, "\"key\" is missing; it names the queue.");
-            if (!queues.TryGetValue(key, out OneQueue? queue)) { queues.Add(key, queue = new OneQueue(key, findings)); }
-            queue.Take(operation);
+            if (!queues.TryGetValue(key, out QueueHistory? queue))
+            {
+                queues.Add(key, queue = new QueueHistory(key, findings));
+            }
+
+            queue.Add(operation);
         }
 
-        foreach (OneQueue queue in queues.Values) { queue.Check(); }
+        foreach (QueueHistory queue in queues.Values) { queue.Check(); }
         return new Verdict
         {
             Model = Name,
             Operations = history.Operations.Count,
-            Unknown = history.Unknown,
+            UnknownCount = history.UnknownCount,
             Keys = queues.Count,
-            Figures = [$"{queues.Values.Sum(static queue => queue.Popped):N0} popped"],
-            Violations = findings.All,
+            Statistics = [$"{queues.Values.Sum(static queue => queue.PoppedCount):N0} popped"],
+            Violations = findings.Violations,
         };
     }
 }
 
 /// <summary>The operations on one queue.</summary>
-internal sealed class OneQueue(string name, Findings findings)
+internal sealed class QueueHistory(string name, Findings findings)
 {
     private readonly Dictionary<string, Element> _elements = [];
     private readonly List<(HistoryOperation Operation, string? Value)> _pops = [];
-    private readonly List<(HistoryOperation Operation, string[] Values)> _rests = [];
-    private readonly List<HistoryOperation> _unknown = []; // The pops of unknown outcome.
+    private readonly List<(HistoryOperation Operation, string[] Values)> _contentReads = [];
+    private readonly List<HistoryOperation> _unknownPops = []; // The pops of unknown outcome.
 
     /// <summary>The number of pops that returned an element.</summary>
-    public int Popped => _pops.Count(static pop => pop.Value is not null);
+    public int PoppedCount => _pops.Count(static pop => pop.Value is not null);
 
     /// <summary>Adds the next operation.</summary>
-    public void Take(HistoryOperation operation)
+    public void Add(HistoryOperation operation)
     {
         bool isOk = operation.Outcome == HistoryOutcome.Ok;
         switch (operation.Function)
         {
             case "push":
-                string value = Values.TextOf(operation.Invoke.Value) ?? throw Bad("push has no \"value\"; it is the element");
-                if (!_elements.TryAdd(value, new Element(value, operation))) { throw Bad($"{value} is pushed a second time; give every element a value of its own"); }
+                string value = Values.CanonicalText(operation.Invoke.Value) ?? throw Invalid("push has no \"value\"; it is the element");
+                if (!_elements.TryAdd(value, new Element(value, operation))) { throw Invalid($"{value} is pushed a second time; give every element a value of its own"); }
                 break;
             case "pop" when isOk:
-                _pops.Add((operation, Values.TextOf(operation.Completion!.Value)));
+                _pops.Add((operation, Values.CanonicalText(operation.Completion!.Value)));
                 break;
             case "pop":
-                if (operation.IsUnknown) { _unknown.Add(operation); }
+                if (operation.IsUnknown) { _unknownPops.Add(operation); }
                 break;
             case "rest":
                 if (!isOk) { break; }
-                if (operation.Completion!.Value.ValueKind != JsonValueKind.Array) { throw Bad("rest answers no list"); }
-                _rests.Add((operation, [.. operation.Completion.Value.EnumerateArray().Select(static item => Values.TextOf(item) ?? Values.None)]));
+                if (operation.Completion!.Value.ValueKind != JsonValueKind.Array)
+                {
+                    throw Invalid("rest answers no list");
+                }
+
+                _contentReads.Add((operation, [.. operation.Completion.Value.EnumerateArray().Select(static item => Values.CanonicalText(item) ?? Values.None)]));
                 break;
             default:
-                throw Bad($"the queue model knows push, pop and rest, and this is \"{operation.Function}\"");
+                throw Invalid($"the queue model knows push, pop and rest, and this is \"{operation.Function}\"");
         }
 
-        HistoryException Bad(string what) => new(operation.Invoke.Line, what + ".");
+        HistoryException Invalid(string problem) => new(operation.Invoke.Line, problem + ".");
     }
 
     /// <summary>Checks the pops and the remaining elements against the pushes.</summary>
     public void Check()
     {
-        int before = findings.All.Count;
+        int before = findings.Violations.Count;
         foreach ((HistoryOperation pop, string? value) in _pops)
         {
-            if (value is null || Find(value, pop) is not { } element) { continue; }
+            if (value is null || FindPushed(value, pop) is not { } element) { continue; }
             if (element.Pop is { } first) { findings.Add("popped twice", $"{value} was pushed once to the queue {name}, and popped twice.", Labeled(element.Push), Labeled(first), Labeled(pop)); }
             element.Pop = pop;
-            element.SeenBy(pop);
+            element.RecordObservation(pop);
         }
 
-        foreach ((HistoryOperation rest, string[] values) in _rests)
+        foreach ((HistoryOperation contentRead, string[] values) in _contentReads)
         {
             foreach (string value in values)
             {
-                if (Find(value, rest) is not { } element) { continue; }
-                if (element.Pop?.Returned < rest.Invoked) { findings.Add("came back", $"{value} was popped from the queue {name}, and is in it again.", Labeled(element.Pop!), Labeled(rest)); }
-                element.SeenBy(rest);
+                if (FindPushed(value, contentRead) is not { } element) { continue; }
+                if (element.Pop?.Returned < contentRead.Invoked) { findings.Add("came back", $"{value} was popped from the queue {name}, and is in it again.", Labeled(element.Pop!), Labeled(contentRead)); }
+                element.RecordObservation(contentRead);
             }
         }
 
-        if (findings.All.Count > before) { return; }
-        long firstUnknown = _unknown.Count == 0 ? long.MaxValue : _unknown.Min(static pop => pop.Invoked);
-        foreach (Element element in _elements.Values.Where(static element => element.Pop is null)) { element.StaysUntil(firstUnknown); }
-        foreach ((HistoryOperation rest, string[] values) in _rests) { CheckRest(rest, values); }
+        if (findings.Violations.Count > before) { return; }
+        long firstUnknown = _unknownPops.Count == 0 ? long.MaxValue : _unknownPops.Min(static pop => pop.Invoked);
+        foreach (Element element in _elements.Values.Where(static element => element.Pop is null)) { element.ExtendPresence(firstUnknown); }
+        foreach ((HistoryOperation contentRead, string[] values) in _contentReads)
+        {
+            CheckContents(contentRead, values);
+        }
+
         CheckFifoOrder();
-        CheckEmpty();
+        CheckEmptyPops();
     }
 
-    private Element? Find(string value, HistoryOperation seenBy)
+    private Element? FindPushed(string value, HistoryOperation observer)
     {
-        if (_elements.TryGetValue(value, out Element? element) && element.Push.Outcome != HistoryOutcome.Failed && element.Push.Invoked <= seenBy.Returned) { return element; }
+        if (_elements.TryGetValue(value, out Element? element) && element.Push.Outcome != HistoryOutcome.Failed && element.Push.Invoked <= observer.Returned) { return element; }
         string why = element is null ? "no client pushed it"
             : element.Push.Outcome == HistoryOutcome.Failed ? "its push was reported to have had no effect"
             : "it was pushed only later";
-        findings.Add("invented element", $"{value} came out of the queue {name}, and {why}.", element is null ? [Labeled(seenBy)] : [Labeled(element.Push), Labeled(seenBy)]);
+        findings.Add("invented element", $"{value} came out of the queue {name}, and {why}.", element is null ? [Labeled(observer)] : [Labeled(element.Push), Labeled(observer)]);
         return null;
     }
 
-    private void CheckRest(HistoryOperation rest, string[] values)
+    private void CheckContents(HistoryOperation contentRead, string[] values)
     {
         HashSet<string> present = [.. values];
-        if (present.Count < values.Length) { findings.Add("doubled element", $"An element is in the queue {name} twice.", Labeled(rest)); }
+        if (present.Count < values.Length) { findings.Add("doubled element", $"An element is in the queue {name} twice.", Labeled(contentRead)); }
         Element[] missing =
         [
             .. _elements.Values.Where(element =>
-                element.Push.Outcome == HistoryOutcome.Ok && element.Push.Returned < rest.Invoked && !present.Contains(element.Value) && !(element.Pop?.Invoked <= rest.Returned)),
+                element.Push.Outcome == HistoryOutcome.Ok && element.Push.Returned < contentRead.Invoked && !present.Contains(element.Value) && !(element.Pop?.Invoked <= contentRead.Returned)),
         ];
-        int unknownPops = _unknown.Count(pop => pop.Invoked <= rest.Returned);
+        int unknownPops = _unknownPops.Count(pop => pop.Invoked <= contentRead.Returned);
         if (missing.Length > unknownPops)
         {
             findings.Add(
                 "lost element",
-                $"{Values.List([.. missing.Select(static element => element.Value)])}: pushed to the queue {name}, not in it and never popped; pops of unknown outcome explain {unknownPops} of {missing.Length}.",
+                $"{Values.FormatList([.. missing.Select(static element => element.Value)])}: pushed to the queue {name}, not in it and never popped; pops of unknown outcome explain {unknownPops} of {missing.Length}.",
                 Labeled(missing[0].Push),
-                Labeled(rest));
+                Labeled(contentRead));
         }
 
         Element? latest = null; // Of the elements in front, the one whose push started last.
@@ -143,7 +155,7 @@ internal sealed class OneQueue(string name, Findings findings)
             if (!_elements.TryGetValue(value, out Element? element)) { continue; }
             if (latest is not null && element.PushedBy < latest.Push.Invoked)
             {
-                findings.Add("out of order", $"{element.Value} was in the queue {name} before {latest.Value} was pushed, and stands behind it.", Labeled(element.Push), Labeled(latest.Push), Labeled(rest));
+                findings.Add("out of order", $"{element.Value} was in the queue {name} before {latest.Value} was pushed, and stands behind it.", Labeled(element.Push), Labeled(latest.Push), Labeled(contentRead));
             }
 
             if (latest is null || element.Push.Invoked > latest.Push.Invoked) { latest = element; }
@@ -154,26 +166,29 @@ internal sealed class OneQueue(string name, Findings findings)
     private void CheckFifoOrder()
     {
         Element[] byPush = [.. _elements.Values.OrderBy(static element => element.PushedBy)];
-        Element? longest = null; // Of the earlier elements, the one that certainly stayed longest.
+        Element? lastPresent = null; // Of the earlier elements, the one that certainly stayed longest.
         int next = 0;
         foreach (Element element in _elements.Values.Where(static element => element.Pop is not null).OrderBy(static element => element.Push.Invoked))
         {
             for (; byPush[next].PushedBy < element.Push.Invoked; next++)
             {
-                if (longest is null || byPush[next].PresentUntil > longest.PresentUntil) { longest = byPush[next]; }
+                if (lastPresent is null || byPush[next].PresentUntil > lastPresent.PresentUntil)
+                {
+                    lastPresent = byPush[next];
+                }
             }
 
-            if (longest?.PresentUntil > element.Pop!.Returned)
+            if (lastPresent?.PresentUntil > element.Pop!.Returned)
             {
                 findings.Add(
-                    "overtaken", $"{element.Value} was popped from the queue {name} while {longest.Value}, which had been pushed before it, was still there.",
-                    Labeled(longest.Push), Labeled(element.Push), Labeled(element.Pop));
+                    "overtaken", $"{element.Value} was popped from the queue {name} while {lastPresent.Value}, which had been pushed before it, was still there.",
+                    Labeled(lastPresent.Push), Labeled(element.Push), Labeled(element.Pop));
             }
         }
     }
 
     // An empty pop needs an instant at which no element was certainly in the queue.
-    private void CheckEmpty()
+    private void CheckEmptyPops()
     {
         Element[] certain = [.. _elements.Values.Where(static element => element.PushedBy < element.PresentUntil).OrderBy(static element => element.PushedBy)];
         foreach ((HistoryOperation pop, string? value) in _pops)
@@ -194,8 +209,8 @@ internal sealed class OneQueue(string name, Findings findings)
 
     private static (HistoryOperation Operation, string Label) Labeled(HistoryOperation operation) => (operation, operation.Function switch
     {
-        "push" => $"push {Values.TextOf(operation.Invoke.Value)}",
-        "pop" => $"pop -> {Values.TextOf(operation.Completion!.Value) ?? Values.None}",
+        "push" => $"push {Values.CanonicalText(operation.Invoke.Value)}",
+        "pop" => $"pop -> {Values.CanonicalText(operation.Completion!.Value) ?? Values.None}",
         _ => "rest",
     });
 
@@ -218,10 +233,10 @@ internal sealed class OneQueue(string name, Findings findings)
         /// <summary>
         /// Records that only a pop of unknown outcome can have removed the element, and not before this time.
         /// </summary>
-        public void StaysUntil(long time) => PresentUntil = Math.Max(PresentUntil, time);
+        public void ExtendPresence(long time) => PresentUntil = Math.Max(PresentUntil, time);
 
         /// <summary>Narrows the two time bounds with an operation that returned this element.</summary>
-        public void SeenBy(HistoryOperation operation)
+        public void RecordObservation(HistoryOperation operation)
         {
             PushedBy = Math.Min(PushedBy, operation.Returned);
             PresentUntil = Math.Max(PresentUntil, operation.Invoked);

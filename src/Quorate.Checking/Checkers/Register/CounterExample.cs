@@ -30,16 +30,16 @@ internal sealed class CounterExample
         do
         {
             before = remaining.Count;
-            remaining = Without(remaining, Observations(remaining));
-            remaining = Relaxed(remaining);
-            remaining = Without(remaining, Blocks(remaining));
+            remaining = RemoveChunks(remaining, ReadOnlyGroups(remaining));
+            remaining = WeakenSwaps(remaining);
+            remaining = RemoveChunks(remaining, RemovableBlocks(remaining));
         }
         while (remaining.Count < before);
 
         return remaining;
     }
 
-    private bool Fails(IReadOnlyList<RegisterOperation> operations)
+    private bool IsViolation(IReadOnlyList<RegisterOperation> operations)
     {
         if (_budget <= 0) { return false; }
         RegisterDecision decision = RegisterCheck.Decide(operations, _maxStates);
@@ -57,15 +57,15 @@ internal sealed class CounterExample
         while (low < high)
         {
             int middle = (low + high) / 2;
-            if (Fails(Prefix(failing, ends[middle]))) { high = middle; } else { low = middle + 1; }
+            if (IsViolation(Prefix(failing, ends[middle]))) { high = middle; } else { low = middle + 1; }
         }
 
         IReadOnlyList<RegisterOperation> prefix = Prefix(failing, ends[low]);
-        return Fails(prefix) ? prefix : failing;
+        return IsViolation(prefix) ? prefix : failing;
     }
 
     private static RegisterOperation[] Prefix(IReadOnlyList<RegisterOperation> operations, long end) =>
-        [.. operations.Where(o => o.Invoked <= end && (o.Returned <= end || o.Sets)).Select(o => o.Returned <= end ? o : WithUnknownOutcome(o))];
+        [.. operations.Where(o => o.Invoked <= end && (o.Returned <= end || o.MayWrite)).Select(o => o.Returned <= end ? o : WithUnknownOutcome(o))];
 
     // A search fails at the end of its input, so try the last few operations first, and then double their number.
     private IReadOnlyList<RegisterOperation> ShortestSuffix(RegisterOperation[] failing)
@@ -74,7 +74,7 @@ internal sealed class CounterExample
         for (int count = 4; count < starts.Length; count *= 2)
         {
             List<RegisterOperation> suffix = Suffix(failing, starts[count]);
-            if (Fails(suffix)) { return suffix; }
+            if (IsViolation(suffix)) { return suffix; }
         }
 
         return failing;
@@ -86,14 +86,15 @@ internal sealed class CounterExample
     private static List<RegisterOperation> Suffix(RegisterOperation[] operations, long start)
     {
         var suffix = operations
-            .Where(o => o.Invoked >= start || (o.Returned >= start && o.Sets)).Select(o => o.Invoked >= start ? o : WithUnknownOutcome(o)).ToList();
+            .Where(o => o.Invoked >= start || (o.Returned >= start && o.MayWrite)).Select(o => o.Invoked >= start ? o : WithUnknownOutcome(o)).ToList();
 
         // The values that the register may hold at the start, each with its last writer. int.MaxValue stands for any
         // value that the suffix does not mention.
-        var before = new SortedDictionary<int, HistoryOperation?> { [RegisterOperation.Nothing] = null, [int.MaxValue] = null };
-        foreach (RegisterOperation o in operations.Where(o => o.Sets && o.Invoked < start).OrderBy(o => o.Invoked)) { before[o.Value] = o.Source; }
-        HashSet<int> wanted = [int.MaxValue, .. suffix.Where(o => o.Kind != RegisterKind.Write).Select(o => o.Seen)];
-        suffix.AddRange(before.Where(b => wanted.Contains(b.Key)).Select(b => new RegisterOperation
+        var before = new SortedDictionary<int, HistoryOperation?> { [RegisterOperation.NoValue] = null, [int.MaxValue] = null };
+        foreach (RegisterOperation o in operations.Where(o => o.MayWrite && o.Invoked < start).OrderBy(o => o.Invoked)) { before[o.Value] = o.Source; }
+        HashSet<int> needed =
+            [int.MaxValue, .. suffix.Where(o => o.Kind != RegisterKind.Write).Select(o => o.Observed)];
+        suffix.AddRange(before.Where(b => needed.Contains(b.Key)).Select(b => new RegisterOperation
         {
             Source = b.Value,
             Kind = RegisterKind.Write,
@@ -105,59 +106,60 @@ internal sealed class CounterExample
     }
 
     private static RegisterOperation WithUnknownOutcome(RegisterOperation o) =>
-        o with { Returned = long.MaxValue, Kind = o.Kind == RegisterKind.Write ? o.Kind : RegisterKind.Attempt };
+        o with { Returned = long.MaxValue, Kind = o.Kind == RegisterKind.Write ? o.Kind : RegisterKind.UnknownSwap };
 
     // Weakens a successful compare-and-set (a swap) to an unconditional write, so that the operations before it can be
     // removed.
-    private IReadOnlyList<RegisterOperation> Relaxed(IReadOnlyList<RegisterOperation> operations)
+    private IReadOnlyList<RegisterOperation> WeakenSwaps(IReadOnlyList<RegisterOperation> operations)
     {
         IReadOnlyList<RegisterOperation> remaining = operations;
         for (int i = 0; i < remaining.Count; i++)
         {
             if (remaining[i].Kind != RegisterKind.Swap) { continue; }
             int at = i;
-            RegisterOperation[] relaxed = [.. remaining.Select((o, k) => k == at ? o with { Kind = RegisterKind.Write, Seen = RegisterOperation.Nothing } : o)];
-            if (Fails(relaxed)) { remaining = relaxed; }
+            RegisterOperation[] relaxed = [.. remaining.Select((o, k) => k == at ? o with { Kind = RegisterKind.Write, Observed = RegisterOperation.NoValue } : o)];
+            if (IsViolation(relaxed)) { remaining = relaxed; }
         }
 
         return remaining;
     }
 
     // Returns one group for each read and each mismatch. They change nothing, so each can be removed on its own.
-    private static List<HashSet<RegisterOperation>> Observations(IReadOnlyList<RegisterOperation> operations) =>
-        [.. operations.Where(o => !o.Sets).Select(o => new HashSet<RegisterOperation>(ReferenceEqualityComparer.Instance) { o })];
+    private static List<HashSet<RegisterOperation>> ReadOnlyGroups(IReadOnlyList<RegisterOperation> operations) =>
+        [.. operations.Where(o => !o.MayWrite).Select(o => new HashSet<RegisterOperation>(ReferenceEqualityComparer.Instance) { o })];
 
     // A block is all operations that set or observed a value, and the values swapped in from it. Removing a block
     // affects no other operation except a failed compare-and-set (a mismatch): without the block's values, the register
     // might hold the expected value.
-    private static List<HashSet<RegisterOperation>> Blocks(IReadOnlyList<RegisterOperation> operations)
+    private static List<HashSet<RegisterOperation>> RemovableBlocks(IReadOnlyList<RegisterOperation> operations)
     {
         var blocks = new List<HashSet<RegisterOperation>>();
-        var done = new HashSet<RegisterOperation>(ReferenceEqualityComparer.Instance);
+        var visited = new HashSet<RegisterOperation>(ReferenceEqualityComparer.Instance);
         ILookup<int, RegisterOperation> byValue = operations.SelectMany(o => ValuesOf(o).Select(v => (Value: v, Operation: o))).ToLookup(p => p.Value, p => p.Operation);
-        ILookup<int, RegisterOperation> setters = operations.Where(o => o.Sets).ToLookup(o => o.Value);
+        ILookup<int, RegisterOperation> setters = operations.Where(o => o.MayWrite).ToLookup(o => o.Value);
         RegisterOperation[] mismatches = [.. operations.Where(o => o.Kind == RegisterKind.Mismatch)];
-        foreach (RegisterOperation root in operations.Where(o => o.Sets))
+        foreach (RegisterOperation root in operations.Where(o => o.MayWrite))
         {
-            if (done.Contains(root)) { continue; }
+            if (visited.Contains(root)) { continue; }
             var block = new HashSet<RegisterOperation>(ReferenceEqualityComparer.Instance) { root };
-            var open = new Stack<int>([root.Value]);
+            var pending = new Stack<int>([root.Value]);
             var values = new HashSet<int>();
-            while (open.TryPop(out int value))
+            while (pending.TryPop(out int value))
             {
-                if (value == RegisterOperation.Nothing || !values.Add(value)) { continue; }
+                if (value == RegisterOperation.NoValue || !values.Add(value)) { continue; }
                 foreach (RegisterOperation o in byValue[value])
                 {
                     block.Add(o);
-                    if (o.Sets) { open.Push(o.Value); }
+                    if (o.MayWrite) { pending.Push(o.Value); }
                 }
             }
 
-            done.UnionWith(block);
+            visited.UnionWith(block);
             long end = block.Max(o => o.Returned);
             bool isSafe = mismatches.All(m => block.Contains(m)
-                || (m.Seen != RegisterOperation.Nothing && setters[m.Seen].All(setter => end < setter.Invoked)));
-            if (isSafe && !values.Contains(RegisterOperation.Nothing) && root.Value != RegisterOperation.Nothing) { blocks.Add(block); }
+                || (m.Observed != RegisterOperation.NoValue
+                    && setters[m.Observed].All(setter => end < setter.Invoked)));
+            if (isSafe && !values.Contains(RegisterOperation.NoValue) && root.Value != RegisterOperation.NoValue) { blocks.Add(block); }
         }
 
         return blocks;
@@ -166,29 +168,29 @@ internal sealed class CounterExample
     private static int[] ValuesOf(RegisterOperation o) => o.Kind switch
     {
         RegisterKind.Write => [o.Value],
-        RegisterKind.Swap or RegisterKind.Attempt => o.Seen == o.Value ? [o.Value] : [o.Seen, o.Value],
-        _ => [o.Seen],
+        RegisterKind.Swap or RegisterKind.UnknownSwap => o.Observed == o.Value ? [o.Value] : [o.Observed, o.Value],
+        _ => [o.Observed],
     };
 
     // Removes chunks of decreasing size, as in delta debugging: halves, then quarters, down to single items.
-    private IReadOnlyList<RegisterOperation> Without(IReadOnlyList<RegisterOperation> operations, List<HashSet<RegisterOperation>> removable)
+    private IReadOnlyList<RegisterOperation> RemoveChunks(IReadOnlyList<RegisterOperation> operations, List<HashSet<RegisterOperation>> removable)
     {
         IReadOnlyList<RegisterOperation> remaining = operations;
         for (int chunk = Math.Max(1, removable.Count / 2); removable.Count > 0; chunk /= 2)
         {
             for (int i = 0; i < removable.Count;)
             {
-                int taken = Math.Min(chunk, removable.Count - i);
-                HashSet<RegisterOperation> gone = new(removable.Skip(i).Take(taken).SelectMany(o => o), ReferenceEqualityComparer.Instance);
-                RegisterOperation[] rest = [.. remaining.Where(o => !gone.Contains(o))];
-                if (Fails(rest))
+                int chunkSize = Math.Min(chunk, removable.Count - i);
+                HashSet<RegisterOperation> removed = new(removable.Skip(i).Take(chunkSize).SelectMany(o => o), ReferenceEqualityComparer.Instance);
+                RegisterOperation[] candidate = [.. remaining.Where(o => !removed.Contains(o))];
+                if (IsViolation(candidate))
                 {
-                    remaining = rest;
-                    removable.RemoveRange(i, taken);
+                    remaining = candidate;
+                    removable.RemoveRange(i, chunkSize);
                 }
                 else
                 {
-                    i += taken;
+                    i += chunkSize;
                 }
             }
 

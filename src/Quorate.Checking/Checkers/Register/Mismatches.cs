@@ -9,53 +9,53 @@ internal static class Mismatches
     /// <summary>True if all can be inserted. If not, another linearization may still admit them.</summary>
     /// <param name="order">The linearization. The register holds each value for one contiguous interval.</param>
     /// <param name="mismatches">The failed compare-and-sets.</param>
-    public static bool Fit(RegisterOperation[] order, RegisterOperation[] mismatches)
+    public static bool CanInsert(RegisterOperation[] order, RegisterOperation[] mismatches)
     {
         if (mismatches.Length == 0) { return true; }
 
         // Position p is after p operations. The register holds value[p] from there until just before valueEnd[p].
         int count = order.Length;
         int[] value = new int[count + 1];
-        for (int i = 0; i < count; i++) { value[i + 1] = order[i].Sets ? order[i].Value : value[i]; }
-        int[] until = new int[count + 1];
-        until[count] = count + 1;
-        for (int i = count - 1; i >= 0; i--) { until[i] = value[i] == value[i + 1] ? until[i + 1] : i + 1; }
+        for (int i = 0; i < count; i++) { value[i + 1] = order[i].MayWrite ? order[i].Value : value[i]; }
+        int[] valueEnd = new int[count + 1];
+        valueEnd[count] = count + 1;
+        for (int i = count - 1; i >= 0; i--) { valueEnd[i] = value[i] == value[i + 1] ? valueEnd[i + 1] : i + 1; }
         long[] minReturnFrom = new long[count];
         long[] maxCallTo = new long[count];
         for (int i = 0; i < count; i++) { maxCallTo[i] = Math.Max(i > 0 ? maxCallTo[i - 1] : -1, order[i].Invoked); }
         for (int i = count - 1; i >= 0; i--) { minReturnFrom[i] = Math.Min(i + 1 < count ? minReturnFrom[i + 1] : long.MaxValue, order[i].Returned); }
 
         // The earliest valid position is always best, because a position is only a lower bound for later operations.
-        RegisterOperation[] asked = [.. mismatches.OrderBy(m => m.Invoked)];
-        var ended = new PriorityQueue<int, long>();
-        int min = 0;
-        foreach (RegisterOperation mismatch in asked)
+        RegisterOperation[] byInvocation = [.. mismatches.OrderBy(m => m.Invoked)];
+        var placedByReturn = new PriorityQueue<int, long>();
+        int minPosition = 0;
+        foreach (RegisterOperation mismatch in byInvocation)
         {
-            while (ended.TryPeek(out int place, out long returned) && returned < mismatch.Invoked)
+            while (placedByReturn.TryPeek(out int position, out long returned) && returned < mismatch.Invoked)
             {
-                min = Math.Max(min, place);
-                ended.Dequeue();
+                minPosition = Math.Max(minPosition, position);
+                placedByReturn.Dequeue();
             }
 
-            int first = Math.Max(min, First(minReturnFrom, t => t >= mismatch.Invoked));
-            int last = First(maxCallTo, t => t > mismatch.Returned);
-            if (value[first] == mismatch.Seen) { first = until[first]; }
+            int first = Math.Max(minPosition, FirstIndex(minReturnFrom, t => t >= mismatch.Invoked));
+            int last = FirstIndex(maxCallTo, t => t > mismatch.Returned);
+            if (value[first] == mismatch.Observed) { first = valueEnd[first]; }
             if (first > last) { return false; }
-            ended.Enqueue(first, mismatch.Returned);
+            placedByReturn.Enqueue(first, mismatch.Returned);
         }
 
         return true;
     }
 
     // Returns the first index at which a sorted sequence satisfies the condition, or its length if there is none.
-    private static int First(long[] rising, Func<long, bool> condition)
+    private static int FirstIndex(long[] sorted, Func<long, bool> condition)
     {
         int low = 0;
-        int high = rising.Length;
+        int high = sorted.Length;
         while (low < high)
         {
             int middle = (low + high) / 2;
-            if (condition(rising[middle])) { high = middle; } else { low = middle + 1; }
+            if (condition(sorted[middle])) { high = middle; } else { low = middle + 1; }
         }
 
         return low;

@@ -8,7 +8,7 @@ namespace Quorate.Checking.Checkers;
 /// time order. Placing an operation appends it to the linearization and unlinks its nodes. The worst case is
 /// exponential, so the search is bounded.
 /// </summary>
-internal sealed class OrderSearch
+internal sealed class LinearizationSearch
 {
     private readonly RegisterOperation[] _operations;
     private readonly int[] _callNode;
@@ -20,23 +20,23 @@ internal sealed class OrderSearch
 
     // For each operation of unknown outcome: an earlier identical one, or -1. They are interchangeable, so the earlier
     // is placed first.
-    private readonly int[] _twin;
+    private readonly int[] _earlierDuplicate;
     private readonly bool[] _isPlaced;
 
     // A random code for each operation. The XOR of the codes identifies the set of operations that are already
     // linearized ("placed"), as in Zobrist hashing.
-    private readonly UInt128[] _code;
+    private readonly UInt128[] _hashCodes;
     private readonly HashSet<(UInt128 Placed, int Value)> _visited = [];
     private readonly Stack<(int Operation, int Value, bool IsForced)> _path = new();
     private readonly long[] _returnTime; // For each node: the time of a return, or -1 for a call.
 
     // The latest return time at which the search had to backtrack, or -1.
     private long _stuckAt = -1;
-    private UInt128 _placed;
+    private UInt128 _placedHash;
     private int _value;
     private int _unplacedReturns;
 
-    private OrderSearch(RegisterOperation[] operations)
+    private LinearizationSearch(RegisterOperation[] operations)
     {
         int count = operations.Length;
         _operations = operations;
@@ -71,23 +71,24 @@ internal sealed class OrderSearch
         _next[_head] = _head == 0 ? _head : 0;
         _previous[0] = _head;
         var random = new Prng(1);
-        _code = new UInt128[count];
-        for (int i = 0; i < count; i++) { _code[i] = new(random.Next(), random.Next()); }
+        _hashCodes = new UInt128[count];
+        for (int i = 0; i < count; i++) { _hashCodes[i] = new(random.Next(), random.Next()); }
         _isPlaced = new bool[count];
-        _twin = new int[count];
+        _earlierDuplicate = new int[count];
         var latest = new Dictionary<(RegisterKind, int, int), int>();
         foreach (int i in Enumerable.Range(0, count).OrderBy(i => operations[i].Invoked))
         {
             RegisterOperation o = operations[i];
-            _twin[i] = o.IsUnknown && latest.TryGetValue((o.Kind, o.Seen, o.Value), out int twin) ? twin : -1;
-            if (o.IsUnknown) { latest[(o.Kind, o.Seen, o.Value)] = i; }
+            _earlierDuplicate[i] =
+                o.IsUnknown && latest.TryGetValue((o.Kind, o.Observed, o.Value), out int duplicate) ? duplicate : -1;
+            if (o.IsUnknown) { latest[(o.Kind, o.Observed, o.Value)] = i; }
         }
     }
 
     /// <summary>Runs the search. The result is undecided if it reaches <paramref name="maxStates"/>.</summary>
     public static RegisterDecision Decide(IReadOnlyList<RegisterOperation> operations, int maxStates)
     {
-        var search = new OrderSearch([.. WithoutIrrelevant(operations)]);
+        var search = new LinearizationSearch([.. WithoutIrrelevant(operations)]);
         return new(search.Run(maxStates), search._visited.Count, search._stuckAt);
     }
 
@@ -96,8 +97,8 @@ internal sealed class OrderSearch
     private static IEnumerable<RegisterOperation> WithoutIrrelevant(IReadOnlyList<RegisterOperation> operations)
     {
         if (operations.Any(o => o.Kind == RegisterKind.Mismatch)) { return operations; }
-        HashSet<int> wanted = [.. operations.Where(o => o.Kind != RegisterKind.Write).Select(o => o.Seen)];
-        return operations.Where(o => !o.IsUnknown || wanted.Contains(o.Value));
+        HashSet<int> observed = [.. operations.Where(o => o.Kind != RegisterKind.Write).Select(o => o.Observed)];
+        return operations.Where(o => !o.IsUnknown || observed.Contains(o.Value));
     }
 
     private VerdictKind Run(int maxStates)
@@ -112,7 +113,7 @@ internal sealed class OrderSearch
                 if (_unplacedReturns == 0) { return VerdictKind.Legal; }
                 if (_visited.Count >= maxStates) { return VerdictKind.Undecided; }
                 isNewState = false;
-                if (_visited.Add((_placed, _value)))
+                if (_visited.Add((_placedHash, _value)))
                 {
                     node = _next[_head];
                 }
@@ -124,8 +125,8 @@ internal sealed class OrderSearch
 
             if (node != _head && _operationAt[node] is >= 0 and var operation)
             {
-                bool isTwinFirst = _twin[operation] < 0 || _isPlaced[_twin[operation]];
-                if (isTwinFirst && _operations[operation].TryApply(_value, out int after))
+                bool isEligible = _earlierDuplicate[operation] < 0 || _isPlaced[_earlierDuplicate[operation]];
+                if (isEligible && _operations[operation].TryApply(_value, out int after))
                 {
                     Place(operation, after, isForced: false);
                     isNewState = true;
@@ -151,7 +152,7 @@ internal sealed class OrderSearch
         while (node != _head && _operationAt[node] is >= 0 and var operation)
         {
             RegisterOperation o = _operations[operation];
-            if (!o.Sets && o.TryApply(_value, out _))
+            if (!o.MayWrite && o.TryApply(_value, out _))
             {
                 Place(operation, _value, isForced: true);
                 node = _next[_head]; // Its return is removed, so more calls may be eligible.
@@ -166,7 +167,7 @@ internal sealed class OrderSearch
     private void Place(int operation, int after, bool isForced)
     {
         _path.Push((operation, _value, isForced));
-        _placed ^= _code[operation];
+        _placedHash ^= _hashCodes[operation];
         _isPlaced[operation] = true;
         _value = after;
         Unlink(_callNode[operation]);
@@ -180,7 +181,7 @@ internal sealed class OrderSearch
     {
         while (_path.TryPop(out (int Operation, int Value, bool IsForced) last))
         {
-            _placed ^= _code[last.Operation];
+            _placedHash ^= _hashCodes[last.Operation];
             _isPlaced[last.Operation] = false;
             _value = last.Value;
             if (_returnNode[last.Operation] >= 0)

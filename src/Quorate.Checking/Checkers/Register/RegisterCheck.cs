@@ -19,18 +19,18 @@ internal static class RegisterCheck
     {
         if (HasUniqueValues(operations))
         {
-            RegisterOperation[] certain = UnknownOutcomes.Resolve(operations);
-            if (Zones.FindOrder(certain) is not { } order) { return new(VerdictKind.Violated); }
-            if (Mismatches.Fit(order, [.. operations.Where(o => o.Kind == RegisterKind.Mismatch)])) { return new(VerdictKind.Legal); }
+            RegisterOperation[] resolved = UnknownOutcomes.Resolve(operations);
+            if (Zones.FindOrder(resolved) is not { } order) { return new(VerdictKind.Violated); }
+            if (Mismatches.CanInsert(order, [.. operations.Where(o => o.Kind == RegisterKind.Mismatch)])) { return new(VerdictKind.Legal); }
         }
 
-        return OrderSearch.Decide(operations, maxStates);
+        return LinearizationSearch.Decide(operations, maxStates);
     }
 
     // A unique value identifies the operation that wrote it, so the order follows from the observations.
     private static bool HasUniqueValues(IReadOnlyList<RegisterOperation> operations)
     {
-        var values = new HashSet<int> { RegisterOperation.Nothing };
-        return operations.All(o => !o.Sets || values.Add(o.Value));
+        var values = new HashSet<int> { RegisterOperation.NoValue };
+        return operations.All(o => !o.MayWrite || values.Add(o.Value));
     }
 }

@@ -7,15 +7,15 @@ namespace Quorate.Checking.Checkers;
 internal static class RegisterExplanation
 {
     /// <summary>Shrinks the history to a counterexample and explains that.</summary>
-    public static Violation Of(RegisterParser register, History history, CheckOptions options)
+    public static Violation Explain(RegisterParser register, History history, CheckOptions options)
     {
-        IReadOnlyList<RegisterOperation> part = CounterExample.Minimize(register.Operations, options.MaxStates);
-        (string rule, string message) = Classify(part, register);
-        HistoryOperation[] shown = [.. part.Select(o => o.Source).OfType<HistoryOperation>().Distinct()];
+        IReadOnlyList<RegisterOperation> minimized = CounterExample.Minimize(register.Operations, options.MaxStates);
+        (string rule, string message) = Classify(minimized, register);
+        HistoryOperation[] shown = [.. minimized.Select(o => o.Source).OfType<HistoryOperation>().Distinct()];
         string name = register.Key.Length == 0 ? "" : $" {register.Key}";
         string count = shown.Length == register.Operations.Count
-            ? Values.Count(shown.Length, "operation")
-            : $"these {Values.Count(shown.Length, "operation")} (of {register.Operations.Count:N0})";
+            ? Values.FormatCount(shown.Length, "operation")
+            : $"these {Values.FormatCount(shown.Length, "operation")} (of {register.Operations.Count:N0})";
         string diagram = TimeDiagram.Draw([.. shown.Select(o => DiagramBar.Of(o, LabelOf(o)))], history.Faults, options.Width);
         return new(
             rule,
@@ -38,82 +38,86 @@ internal static class RegisterExplanation
             case "write":
                 return $"write {Format(operation.Invoke.Value)}{end}";
             default:
-                (System.Text.Json.JsonElement expected, System.Text.Json.JsonElement value) = RegisterParser.PairOf(operation.Invoke);
-                string answer = operation.Outcome == HistoryOutcome.Ok ? operation.Completion!.Applied ? ": done" : ": no match" : end;
-                return $"cas {Format(expected)} to {Format(value)}{answer}";
+                (System.Text.Json.JsonElement expected, System.Text.Json.JsonElement value) = RegisterParser.CasArguments(operation.Invoke);
+                string result = operation.Outcome == HistoryOutcome.Ok ? operation.Completion!.Applied ? ": done" : ": no match" : end;
+                return $"cas {Format(expected)} to {Format(value)}{result}";
         }
     }
 
     private static (string Rule, string Message) Classify(
-        IReadOnlyList<RegisterOperation> part, RegisterParser register)
+        IReadOnlyList<RegisterOperation> minimized, RegisterParser register)
     {
-        foreach (RegisterOperation observer in part.Where(o => o.Sees && o.Seen != RegisterOperation.Nothing))
+        foreach (RegisterOperation observer in minimized.Where(
+            o => o.Observes && o.Observed != RegisterOperation.NoValue))
         {
-            RegisterOperation[] setters = [.. register.Operations.Where(o => o.Sets && o.Value == observer.Seen)];
-            if (setters.Length == 0)
+            RegisterOperation[] writers =
+                [.. register.Operations.Where(o => o.MayWrite && o.Value == observer.Observed)];
+            if (writers.Length == 0)
             {
-                HistoryOperation? refused = register.All.FirstOrDefault(o => o.Outcome == HistoryOutcome.Failed && SetsSame(o, observer.Source!));
-                return refused is null
-                    ? ("phantom value", $"{Name(observer)} saw a value that no client wrote.")
+                HistoryOperation? failed = register.RawOperations.FirstOrDefault(o => o.Outcome == HistoryOutcome.Failed && WritesObservedValue(o, observer.Source!));
+                return failed is null
+                    ? ("phantom value", $"{Describe(observer)} saw a value that no client wrote.")
                     : ("refused write seen",
-                        $"{Name(observer)} saw the value of {LabelOf(refused)}{Values.At(refused.Invoke)}, "
+                        $"{Describe(observer)} saw the value of {LabelOf(failed)}{Values.LineSuffix(failed.Invoke)}, "
                         + "which was reported to have had no effect.");
             }
 
-            if (setters.All(o => observer.Returned < o.Invoked))
+            if (writers.All(o => observer.Returned < o.Invoked))
             {
-                return ("value from the future", $"{Name(observer)} saw a value before any client tried to write it.");
+                return ("value from the future",
+                    $"{Describe(observer)} saw a value before any client tried to write it.");
             }
         }
 
-        IGrouping<int, RegisterOperation>? twice = part.Where(o => o.Kind == RegisterKind.Swap).GroupBy(o => o.Seen)
-            .FirstOrDefault(g => g.Count() > part.Count(o => o.Sets && o.Value == g.Key) + (g.Key == RegisterOperation.Nothing ? 1 : 0));
-        if (twice is not null)
+        IGrouping<int, RegisterOperation>? doubleSwap = minimized.Where(o => o.Kind == RegisterKind.Swap).GroupBy(
+            o => o.Observed)
+            .FirstOrDefault(g => g.Count() > minimized.Count(o => o.MayWrite && o.Value == g.Key) + (g.Key == RegisterOperation.NoValue ? 1 : 0));
+        if (doubleSwap is not null)
         {
-            return ("lost update", $"{Name(twice.First())} and {Name(twice.Last())} both replaced the same value, which was written once: one of the updates is lost.");
+            return ("lost update", $"{Describe(doubleSwap.First())} and {Describe(doubleSwap.Last())} both replaced the same value, which was written once: one of the updates is lost.");
         }
 
-        if (part.FirstOrDefault(o => o.Kind == RegisterKind.Mismatch) is { } mismatch)
+        if (minimized.FirstOrDefault(o => o.Kind == RegisterKind.Mismatch) is { } mismatch)
         {
             return (
                 "wrong mismatch",
-                $"{Name(mismatch)} reported a mismatch, but the register held the expected value the whole time.");
+                $"{Describe(mismatch)} reported a mismatch, but the register held the expected value the whole time.");
         }
 
-        foreach (RegisterOperation observer in part.Where(o => o.Sees).OrderByDescending(o => o.Invoked))
+        foreach (RegisterOperation observer in minimized.Where(o => o.Observes).OrderByDescending(o => o.Invoked))
         {
-            RegisterOperation? newer = part.Where(o => o.Source is not null && o.Returned < observer.Invoked && ImpliesOtherValue(o, observer.Seen)).MaxBy(o => o.Returned);
+            RegisterOperation? newer = minimized.Where(o => o.Source is not null && o.Returned < observer.Invoked && ImpliesOtherValue(o, observer.Observed)).MaxBy(o => o.Returned);
             if (newer is null) { continue; }
-            string value = observer.Seen == RegisterOperation.Nothing ? "found no value" : "found an older value";
+            string value = observer.Observed == RegisterOperation.NoValue ? "found no value" : "found an older value";
             return observer.Kind == RegisterKind.Swap
                 ? ("stale compare",
-                    $"{Name(observer)} {value} as it expected, although {Name(newer)} had already ended.")
-                : ("stale read", $"{Name(observer)} {value}, although {Name(newer)} had already ended before the read began.");
+                    $"{Describe(observer)} {value} as it expected, although {Describe(newer)} had already ended.")
+                : ("stale read", $"{Describe(observer)} {value}, although {Describe(newer)} had already ended before the read began.");
         }
 
         return ("no order", "The answers contradict each other.");
     }
 
-    private static bool ImpliesOtherValue(RegisterOperation o, int value) => o.Sets ? o.Value != value : o.Kind == RegisterKind.Read && o.Seen != value;
+    private static bool ImpliesOtherValue(RegisterOperation o, int value) => o.MayWrite ? o.Value != value : o.Kind == RegisterKind.Read && o.Observed != value;
 
-    private static bool SetsSame(HistoryOperation failed, HistoryOperation observer)
+    private static bool WritesObservedValue(HistoryOperation failed, HistoryOperation observer)
     {
         string? seen = observer.Function == "read"
-            ? Values.TextOf(observer.Completion!.Value)
-            : Values.TextOf(RegisterParser.PairOf(observer.Invoke).Expected);
+            ? Values.CanonicalText(observer.Completion!.Value)
+            : Values.CanonicalText(RegisterParser.CasArguments(observer.Invoke).Expected);
         return failed.Function switch
         {
-            "write" => Values.TextOf(failed.Invoke.Value) == seen,
-            "cas" => Values.TextOf(RegisterParser.PairOf(failed.Invoke).Value) == seen,
+            "write" => Values.CanonicalText(failed.Invoke.Value) == seen,
+            "cas" => Values.CanonicalText(RegisterParser.CasArguments(failed.Invoke).Value) == seen,
             _ => false,
         };
     }
 
-    private static string Name(RegisterOperation o) => $"'{LabelOf(o.Source!)}' of process {o.Source!.Process}{Values.At(o.Source.Invoke)}";
+    private static string Describe(RegisterOperation o) => $"'{LabelOf(o.Source!)}' of process {o.Source!.Process}{Values.LineSuffix(o.Source.Invoke)}";
 
     private static string Format(System.Text.Json.JsonElement value)
     {
-        string text = Values.TextOf(value) ?? Values.None;
+        string text = Values.CanonicalText(value) ?? Values.None;
         return text.Length <= 24 ? text : text[..21] + "...";
     }
 }

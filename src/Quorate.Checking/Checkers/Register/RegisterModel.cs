@@ -12,7 +12,7 @@ internal sealed class RegisterModel : IModel
 
     public string Name => "register";
 
-    public string About => "Registers with read, write and compare-and-set are linearizable.";
+    public string Description => "Registers with read, write and compare-and-set are linearizable.";
 
     public Verdict Check(History history, CheckOptions options)
     {
@@ -21,7 +21,7 @@ internal sealed class RegisterModel : IModel
         {
             string key = operation.Key ?? "";
             if (!byKey.TryGetValue(key, out RegisterParser? register)) { byKey.Add(key, register = new RegisterParser(key)); }
-            register.Take(operation);
+            register.Parse(operation);
         }
 
         // Largest first, so that the longest check does not start last.
@@ -43,16 +43,16 @@ internal sealed class RegisterModel : IModel
         {
             Model = Name,
             Operations = history.Operations.Count,
-            Unknown = history.Unknown,
+            UnknownCount = history.UnknownCount,
             Keys = registers.Length,
             Violations =
             [
-                .. failing.Take(MaxExplained).Select(r => RegisterExplanation.Of(r, history, options)),
+                .. failing.Take(MaxExplained).Select(r => RegisterExplanation.Explain(r, history, options)),
                 .. failing.Skip(MaxExplained).Select(r => new Violation("no order", $"register {r.Key}: its operations have no order.", [])),
             ],
             Undecided = undecided.Length == 0
                 ? null
-                : $"The search for an order was given up after {options.MaxStates} states for key {Values.List(undecided)}. Give every write a value of "
+                : $"The search for an order was given up after {options.MaxStates} states for key {Values.FormatList(undecided)}. Give every write a value of "
                   + "its own, use more keys, or fewer clients a key.",
         };
 

@@ -16,7 +16,7 @@ internal enum RegisterKind
     Mismatch,
 
     /// <summary>An unanswered compare-and-set. It may have succeeded, failed or never run.</summary>
-    Attempt,
+    UnknownSwap,
 }
 
 /// <summary>
@@ -25,7 +25,7 @@ internal enum RegisterKind
 internal sealed record RegisterOperation
 {
     /// <summary>The number that stands for "no value", which a register holds at the start.</summary>
-    public const int Nothing = 0;
+    public const int NoValue = 0;
 
     /// <summary>
     /// The operation in the history. Null for a synthetic write (<see cref="CounterExample"/>) and in the live check.
@@ -35,7 +35,7 @@ internal sealed record RegisterOperation
     public required RegisterKind Kind { get; init; }
 
     /// <summary>The value that a read saw, or that a compare-and-set expects.</summary>
-    public int Seen { get; init; }
+    public int Observed { get; init; }
 
     /// <summary>The value that a write or compare-and-set sets.</summary>
     public int Value { get; init; }
@@ -48,22 +48,22 @@ internal sealed record RegisterOperation
     public bool IsUnknown => Returned == long.MaxValue;
 
     /// <summary>True if it may change the register.</summary>
-    public bool Sets => Kind is RegisterKind.Write or RegisterKind.Swap or RegisterKind.Attempt;
+    public bool MayWrite => Kind is RegisterKind.Write or RegisterKind.Swap or RegisterKind.UnknownSwap;
 
-    /// <summary>True if it certainly observed the value <see cref="Seen"/>.</summary>
-    public bool Sees => Kind is RegisterKind.Read or RegisterKind.Swap;
+    /// <summary>True if it certainly observed the value <see cref="Observed"/>.</summary>
+    public bool Observes => Kind is RegisterKind.Read or RegisterKind.Swap;
 
     /// <summary>
     /// Returns true if the operation is valid on a register with this value, and gives the value afterwards.
     /// </summary>
     public bool TryApply(int value, out int after)
     {
-        after = Sets ? Value : value;
+        after = MayWrite ? Value : value;
         return Kind switch
         {
             RegisterKind.Write => true,
-            RegisterKind.Mismatch => Seen != value,
-            _ => Seen == value, // A failed attempt changes nothing, so it need not be placed.
+            RegisterKind.Mismatch => Observed != value,
+            _ => Observed == value, // A failed attempt changes nothing, so it need not be placed.
         };
     }
 }

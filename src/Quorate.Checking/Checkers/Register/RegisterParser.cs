@@ -5,8 +5,8 @@ namespace Quorate.Checking.Checkers;
 /// <summary>Parses the operations of one register from a history.</summary>
 internal sealed class RegisterParser
 {
-    private readonly Dictionary<string, int> _numbers = [];
-    private readonly List<HistoryOperation> _all = [];
+    private readonly Dictionary<string, int> _valueIds = [];
+    private readonly List<HistoryOperation> _rawOperations = [];
     private readonly List<RegisterOperation> _operations = [];
 
     public RegisterParser(string key) => Key = key;
@@ -14,7 +14,7 @@ internal sealed class RegisterParser
     public string Key { get; }
 
     /// <summary>All operations on the register.</summary>
-    public IReadOnlyList<HistoryOperation> All => _all;
+    public IReadOnlyList<HistoryOperation> RawOperations => _rawOperations;
 
     /// <summary>
     /// The operations that constrain the register. Failed operations and unanswered reads are excluded.
@@ -22,10 +22,10 @@ internal sealed class RegisterParser
     public IReadOnlyList<RegisterOperation> Operations => _operations;
 
     /// <exception cref="HistoryException">The operation is not a register operation.</exception>
-    public void Take(HistoryOperation operation)
+    public void Parse(HistoryOperation operation)
     {
-        _all.Add(operation);
-        RegisterOperation taken = new()
+        _rawOperations.Add(operation);
+        RegisterOperation parsed = new()
         {
             Source = operation,
             Kind = RegisterKind.Read,
@@ -35,21 +35,21 @@ internal sealed class RegisterParser
         switch (operation.Function)
         {
             case "read":
-                if (operation.Outcome == HistoryOutcome.Ok) { _operations.Add(taken with { Seen = NumberOf(operation.Completion!.Value) }); }
+                if (operation.Outcome == HistoryOutcome.Ok) { _operations.Add(parsed with { Observed = IdOf(operation.Completion!.Value) }); }
                 break;
             case "write":
-                taken = taken with { Kind = RegisterKind.Write, Value = NumberOf(operation.Invoke.Value) };
-                if (operation.Outcome != HistoryOutcome.Failed) { _operations.Add(taken); }
+                parsed = parsed with { Kind = RegisterKind.Write, Value = IdOf(operation.Invoke.Value) };
+                if (operation.Outcome != HistoryOutcome.Failed) { _operations.Add(parsed); }
                 break;
             case "cas":
-                (JsonElement expected, JsonElement value) = PairOf(operation.Invoke);
-                taken = taken with
+                (JsonElement expected, JsonElement value) = CasArguments(operation.Invoke);
+                parsed = parsed with
                 {
-                    Kind = operation.IsUnknown ? RegisterKind.Attempt : operation.Completion!.Applied ? RegisterKind.Swap : RegisterKind.Mismatch,
-                    Seen = NumberOf(expected),
-                    Value = NumberOf(value),
+                    Kind = operation.IsUnknown ? RegisterKind.UnknownSwap : operation.Completion!.Applied ? RegisterKind.Swap : RegisterKind.Mismatch,
+                    Observed = IdOf(expected),
+                    Value = IdOf(value),
                 };
-                if (operation.Outcome != HistoryOutcome.Failed) { _operations.Add(taken); }
+                if (operation.Outcome != HistoryOutcome.Failed) { _operations.Add(parsed); }
                 break;
             default:
                 throw new HistoryException(
@@ -59,15 +59,15 @@ internal sealed class RegisterParser
 
     /// <summary>Returns the expected and the new value of a compare-and-set.</summary>
     /// <exception cref="HistoryException">The event does not have exactly two values.</exception>
-    public static (JsonElement Expected, JsonElement Value) PairOf(HistoryEvent cas) =>
+    public static (JsonElement Expected, JsonElement Value) CasArguments(HistoryEvent cas) =>
         cas.Value is { ValueKind: JsonValueKind.Array } pair && pair.GetArrayLength() == 2
             ? (pair[0], pair[1])
             : throw new HistoryException(cas.Line, "the \"value\" of cas must be [expected, new]; null stands for no value.");
 
-    private int NumberOf(JsonElement value)
+    private int IdOf(JsonElement value)
     {
-        if (Values.TextOf(value) is not { } text) { return RegisterOperation.Nothing; }
-        if (!_numbers.TryGetValue(text, out int number)) { _numbers.Add(text, number = _numbers.Count + 1); }
+        if (Values.CanonicalText(value) is not { } text) { return RegisterOperation.NoValue; }
+        if (!_valueIds.TryGetValue(text, out int number)) { _valueIds.Add(text, number = _valueIds.Count + 1); }
         return number;
     }
 }

@@ -16,32 +16,33 @@ internal static class UnknownOutcomes
         var unknown = new Dictionary<int, RegisterOperation>();
         foreach (RegisterOperation o in operations)
         {
-            if (o.IsUnknown && o.Sets) { unknown.Add(o.Value, o); }
+            if (o.IsUnknown && o.MayWrite) { unknown.Add(o.Value, o); }
         }
 
         RegisterOperation[] answered = [.. operations.Where(o => !o.IsUnknown && o.Kind != RegisterKind.Mismatch)];
         if (unknown.Count == 0) { return answered; }
 
         // For each observed value of an unanswered write: the earliest return of an observer.
-        var seenBy = new Dictionary<int, long>();
+        var firstObservedAt = new Dictionary<int, long>();
         foreach (RegisterOperation o in answered)
         {
-            if (o.Sees) { See(o.Seen, o.Returned); }
+            if (o.Observes) { MarkObserved(o.Observed, o.Returned); }
         }
 
-        return [.. answered, .. seenBy.Select(seen => unknown[seen.Key] is var o && o.Kind == RegisterKind.Attempt
+        return [.. answered,
+            .. firstObservedAt.Select(seen => unknown[seen.Key] is var o && o.Kind == RegisterKind.UnknownSwap
             ? o with { Kind = RegisterKind.Swap, Returned = seen.Value }
             : o with { Returned = seen.Value })];
 
         // A compare-and-set whose new value was observed has succeeded, so it observed its expected value, whose write
         // may be unanswered too.
-        void See(int value, long before)
+        void MarkObserved(int value, long observedAt)
         {
-            while (unknown.TryGetValue(value, out RegisterOperation? writer) && (!seenBy.TryGetValue(value, out long known) || before < known))
+            while (unknown.TryGetValue(value, out RegisterOperation? writer) && (!firstObservedAt.TryGetValue(value, out long known) || observedAt < known))
             {
-                seenBy[value] = before;
-                if (writer.Kind != RegisterKind.Attempt) { return; }
-                value = writer.Seen;
+                firstObservedAt[value] = observedAt;
+                if (writer.Kind != RegisterKind.UnknownSwap) { return; }
+                value = writer.Observed;
             }
         }
     }

@@ -18,7 +18,7 @@ internal static class Zones
     /// <summary>Returns a linearization, or null if there is none.</summary>
     /// <param name="operations">
     /// Reads, writes and swaps, all with a return time. No value may be written twice, and
-    /// <see cref="RegisterOperation.Nothing"/> never.
+    /// <see cref="RegisterOperation.NoValue"/> never.
     /// </param>
     public static RegisterOperation[]? FindOrder(RegisterOperation[] operations)
     {
@@ -32,8 +32,8 @@ internal static class Zones
         long[] starts = [.. forward.Select(b => b.MinReturn)];
         foreach (Block backward in blocks.Where(b => b.MinReturn >= b.MaxCall))
         {
-            int around = LastBelow(starts, backward.MaxCall);
-            if (around >= 0 && backward.MinReturn < forward[around].MaxCall) { return null; }
+            int enclosing = LastIndexBelow(starts, backward.MaxCall);
+            if (enclosing >= 0 && backward.MinReturn < forward[enclosing].MaxCall) { return null; }
         }
 
         // Sort the zones by their start. On a tie, a backward zone comes first.
@@ -45,22 +45,22 @@ internal static class Zones
 
     private static List<Block>? BlocksOf(RegisterOperation[] operations)
     {
-        var readers = operations.Where(o => o.Kind == RegisterKind.Read).ToLookup(o => o.Seen);
+        var readers = operations.Where(o => o.Kind == RegisterKind.Read).ToLookup(o => o.Observed);
         var swaps = new Dictionary<int, RegisterOperation>();
         foreach (RegisterOperation swap in operations.Where(o => o.Kind == RegisterKind.Swap))
         {
-            if (!swaps.TryAdd(swap.Seen, swap)) { return null; } // Two swaps replaced the same value.
+            if (!swaps.TryAdd(swap.Observed, swap)) { return null; } // Two swaps replaced the same value.
         }
 
         var blocks = new List<Block>();
         int placed = 0;
 
         // The initial empty value counts as written before all operations.
-        if (!Add(new Block { MinReturn = -1 }, RegisterOperation.Nothing)) { return null; }
+        if (!TryAddChain(new Block { MinReturn = -1 }, RegisterOperation.NoValue)) { return null; }
         foreach (RegisterOperation write in operations.Where(o => o.Kind == RegisterKind.Write))
         {
             var block = new Block();
-            if (!block.Append([write]) || !Add(block, write.Value)) { return null; }
+            if (!block.TryAppend([write]) || !TryAddChain(block, write.Value)) { return null; }
         }
 
         // Any remaining operation observed a value that was never written, or belongs to a cycle of swaps.
@@ -68,13 +68,13 @@ internal static class Zones
 
         // Extends the block with the reads of a value, the swap that replaced it, and so on, and then stores the block.
         // Returns false if that order contradicts real time.
-        bool Add(Block block, int value)
+        bool TryAddChain(Block block, int value)
         {
             while (true)
             {
-                if (!block.Append(readers[value].OrderBy(read => read.Invoked))) { return false; }
+                if (!block.TryAppend(readers[value].OrderBy(read => read.Invoked))) { return false; }
                 if (!swaps.TryGetValue(value, out RegisterOperation? swap)) { break; }
-                if (!block.Append([swap])) { return false; }
+                if (!block.TryAppend([swap])) { return false; }
                 value = swap.Value;
             }
 
@@ -85,7 +85,7 @@ internal static class Zones
         }
     }
 
-    private static int LastBelow(long[] sorted, long bound)
+    private static int LastIndexBelow(long[] sorted, long bound)
     {
         int low = 0;
         int high = sorted.Length;
@@ -108,7 +108,7 @@ internal static class Zones
 
         // Appends operations that must follow all earlier ones in the block. Returns false if one of them returned
         // before an earlier one was called.
-        public bool Append(IEnumerable<RegisterOperation> stage)
+        public bool TryAppend(IEnumerable<RegisterOperation> stage)
         {
             long callsBefore = MaxCall;
             foreach (RegisterOperation operation in stage)

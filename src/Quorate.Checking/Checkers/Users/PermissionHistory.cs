@@ -13,7 +13,7 @@ internal sealed class PermissionHistory
     private readonly List<HistoryOperation> _changes = [];
     private readonly List<HistoryOperation> _reads = [];
     private readonly Dictionary<long, HistoryOperation> _writes = [];
-    private readonly List<HistoryOperation> _finals = [];
+    private readonly List<HistoryOperation> _finalReads = [];
 
     public PermissionHistory(string name, IEnumerable<HistoryOperation> operations)
     {
@@ -24,8 +24,8 @@ internal sealed class PermissionHistory
             {
                 case "allow" or "forbid": _changes.Add(operation); break;
                 case "look": _reads.Add(operation); break;
-                case "final": _finals.Add(operation); break;
-                case "write" when _writes.TryAdd(Members(operation.Invoke).Number("value"), operation): break;
+                case "final": _finalReads.Add(operation); break;
+                case "write" when _writes.TryAdd(FieldsOf(operation.Invoke).GetInt64("value"), operation): break;
                 case "write": throw new HistoryException(operation.Invoke.Line, "this value is written a second time; give every write a value of its own.");
                 default:
                     throw new HistoryException(
@@ -42,20 +42,20 @@ internal sealed class PermissionHistory
 
     public void Check(Findings findings)
     {
-        foreach (HistoryOperation final in _finals.Where(static final => final.Outcome == HistoryOutcome.Ok)) { CheckFinal(final, Effects(final), findings); }
+        foreach (HistoryOperation final in _finalReads.Where(static final => final.Outcome == HistoryOutcome.Ok)) { CheckFinal(final, AppliedWrites(final), findings); }
         for (int i = 0; i < _changes.Count; i++)
         {
             if (_changes[i].Outcome != HistoryOutcome.Ok) { continue; }
-            if (_changes[i].Function == "allow") { CheckDenials(_changes[i], Next(i, "forbid"), findings); }
-            else { CheckReads(_changes[i], Next(i, "allow"), findings); }
+            if (_changes[i].Function == "allow") { CheckDenials(_changes[i], NextChange(i, "forbid"), findings); }
+            else { CheckReads(_changes[i], NextChange(i, "allow"), findings); }
         }
     }
 
-    private void CheckFinal(HistoryOperation final, Dictionary<long, long> effects, Findings findings)
+    private void CheckFinal(HistoryOperation final, Dictionary<long, long> applied, Findings findings)
     {
         foreach ((long value, HistoryOperation write) in _writes)
         {
-            bool hasEffect = effects.ContainsKey(value);
+            bool hasEffect = applied.ContainsKey(value);
             if (write.Outcome == HistoryOutcome.Failed && hasEffect)
             {
                 findings.Add("refused write took effect", $"The write of {value} for {_name} was refused, and is there at the end.", Labeled(write), Labeled(final));
@@ -68,58 +68,58 @@ internal sealed class PermissionHistory
 
         for (int i = 0; i < _changes.Count; i++)
         {
-            if (_changes[i] is not { Function: "forbid", Outcome: HistoryOutcome.Ok } forbid || !Members(forbid.Completion!).Has("revision")) { continue; }
-            long from = Members(forbid.Completion!).Number("revision");
-            HistoryOperation? allow = Next(i, "allow");
-            long until = allow is null ? long.MaxValue : Members(allow.Invoke).Number("revision");
-            foreach ((long value, long revision) in effects.Where(effect => effect.Value > from && effect.Value <= until))
+            if (_changes[i] is not { Function: "forbid", Outcome: HistoryOutcome.Ok } revoke || !FieldsOf(revoke.Completion!).Has("revision")) { continue; }
+            long from = FieldsOf(revoke.Completion!).GetInt64("revision");
+            HistoryOperation? grant = NextChange(i, "allow");
+            long until = grant is null ? long.MaxValue : FieldsOf(grant.Invoke).GetInt64("revision");
+            foreach ((long value, long revision) in applied.Where(effect => effect.Value > from && effect.Value <= until))
             {
                 findings.Add(
                     "write after a revocation",
                     $"The write of {value} for {_name} took effect at revision {revision}, but the right was gone from revision {from} on.",
-                    [Labeled(forbid), .. _writes.TryGetValue(value, out HistoryOperation? write) ? [Labeled(write)] : Array.Empty<(HistoryOperation, string)>()]);
+                    [Labeled(revoke), .. _writes.TryGetValue(value, out HistoryOperation? write) ? [Labeled(write)] : Array.Empty<(HistoryOperation, string)>()]);
             }
         }
     }
 
     // A read takes effect between its request and its response, so only a read entirely within the revocation is
     // illegal.
-    private void CheckReads(HistoryOperation forbid, HistoryOperation? allow, Findings findings)
+    private void CheckReads(HistoryOperation revoke, HistoryOperation? grant, Findings findings)
     {
-        long until = allow?.Invoked ?? long.MaxValue;
-        foreach (HistoryOperation look in _reads)
+        long until = grant?.Invoked ?? long.MaxValue;
+        foreach (HistoryOperation read in _reads)
         {
-            if (look.Outcome != HistoryOutcome.Ok || look.Invoked <= forbid.Returned || look.Returned >= until) { continue; }
-            findings.Add("read after a revocation", $"A read for {_name} was answered, but the right had been taken away before it was asked.", Labeled(forbid), Labeled(look));
+            if (read.Outcome != HistoryOutcome.Ok || read.Invoked <= revoke.Returned || read.Returned >= until) { continue; }
+            findings.Add("read after a revocation", $"A read for {_name} was answered, but the right had been taken away before it was asked.", Labeled(revoke), Labeled(read));
         }
     }
 
-    private void CheckDenials(HistoryOperation allow, HistoryOperation? forbid, Findings findings)
+    private void CheckDenials(HistoryOperation grant, HistoryOperation? revoke, Findings findings)
     {
-        long until = forbid?.Invoked ?? long.MaxValue;
+        long until = revoke?.Invoked ?? long.MaxValue;
         foreach (HistoryOperation denied in _reads.Concat(_writes.Values).Where(IsDenied))
         {
-            if (denied.Invoked <= allow.Returned || denied.Returned >= until) { continue; }
-            findings.Add("denied with the right", $"An operation for {_name} was denied, though the right had been given before it was asked.", Labeled(allow), Labeled(denied));
+            if (denied.Invoked <= grant.Returned || denied.Returned >= until) { continue; }
+            findings.Add("denied with the right", $"An operation for {_name} was denied, though the right had been given before it was asked.", Labeled(grant), Labeled(denied));
         }
     }
 
     // Skips failed changes, which had no effect.
-    private HistoryOperation? Next(int after, string function) =>
+    private HistoryOperation? NextChange(int after, string function) =>
         _changes.Skip(after + 1).FirstOrDefault(change => change.Function == function && change.Outcome != HistoryOutcome.Failed);
 
     private static bool IsDenied(HistoryOperation operation) =>
-        operation.Outcome == HistoryOutcome.Failed && Members(operation.Completion!).Flag("denied");
+        operation.Outcome == HistoryOutcome.Failed && FieldsOf(operation.Completion!).GetFlag("denied");
 
     // Returns the revision of each write that took effect, by its value.
-    private static Dictionary<long, long> Effects(HistoryOperation final) => final.Completion!.Value switch
+    private static Dictionary<long, long> AppliedWrites(HistoryOperation final) => final.Completion!.Value switch
     {
         { ValueKind: JsonValueKind.Array } list when list.EnumerateArray().All(static pair => pair.ValueKind == JsonValueKind.Array && pair.GetArrayLength() == 2) =>
             list.EnumerateArray().ToDictionary(static pair => pair[0].GetInt64(), static pair => pair[1].GetInt64()),
         _ => throw new HistoryException(final.Completion.Line, "\"value\" must be a list of values and revisions."),
     };
 
-    private static JsonMembers Members(HistoryEvent line) => new(line.Line, line.Json);
+    private static JsonFields FieldsOf(HistoryEvent line) => new(line.Line, line.Json);
 
     private static (HistoryOperation, string) Labeled(HistoryOperation operation) =>
         (operation, operation.Function switch

@@ -15,28 +15,29 @@ internal sealed class UserModel : IModel
 {
     public string Name => "users";
 
-    public string About =>
+    public string Description =>
         "A denied request has no effect, and no request succeeds with a permission that was provably revoked.";
 
     public Verdict Check(History history, CheckOptions options)
     {
         var findings = new Findings(history, options);
-        var rights = history.Operations
+        var permissions = history.Operations
             .GroupBy(operation => operation.Key ?? throw new HistoryException(operation.Invoke.Line, "\"key\" is missing; it names the user and what it is about."))
             .ToDictionary(group => group.Key, group => new PermissionHistory(group.Key, [.. group]));
-        foreach (PermissionHistory right in rights.Values) { right.Check(findings); }
+        foreach (PermissionHistory permission in permissions.Values) { permission.Check(findings); }
         return new Verdict
         {
             Model = Name,
             Operations = history.Operations.Count,
-            Unknown = history.Unknown,
-            Keys = rights.Count,
-            Figures =
+            UnknownCount = history.UnknownCount,
+            Keys = permissions.Count,
+            Statistics =
             [
-                Values.Count(rights.Values.Sum(static right => right.Revocations), "certain revocation"),
-                Values.Count(rights.Values.Sum(static right => right.Denials), "denial"),
+                Values.FormatCount(
+                    permissions.Values.Sum(static permission => permission.Revocations), "certain revocation"),
+                Values.FormatCount(permissions.Values.Sum(static permission => permission.Denials), "denial"),
             ],
-            Violations = findings.All,
+            Violations = findings.Violations,
         };
     }
 }

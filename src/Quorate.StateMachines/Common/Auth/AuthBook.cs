@@ -29,12 +29,12 @@ internal sealed class AuthBook
     public long Revision => _state.Revision;
 
     /// <summary>As <see cref="IStateMachine.Access"/>.</summary>
-    public AccessMark Mark { get; private set; } = AccessMark.None;
+    public AccessVersion Mark { get; private set; } = AccessVersion.None;
 
     public void Open(IStoreReader store)
     {
         _state = AuthStore.ReadState(store);
-        Mark = _state.HasCopy ? ClusterUsers.ReadMark(store)! : AccessMark.None;
+        Mark = _state.HasCopy ? ClusterUsers.ReadMark(store)! : AccessVersion.None;
         Mark = Mark with { RequiresLogin = _state.IsEnabled };
         _access.Forget();
         _tokens.Open(store);

@@ -170,11 +170,11 @@ public static class ClusterUsers
         foreach (byte[] row in rows) { source.Delete(row); }
     }
 
-    internal static AccessMark? ReadMark(IStoreReader store)
+    internal static AccessVersion? ReadMark(IStoreReader store)
     {
         if (!store.TryGet(MarkRow, out ReadOnlySpan<byte> value)) { return null; }
         ByteReader reader = AuthStore.Begin(value);
-        return AccessMark.Read(ref reader);
+        return AccessVersion.Read(ref reader);
     }
 
     /// <summary>Replaces parts of a keyspace's copy.</summary>

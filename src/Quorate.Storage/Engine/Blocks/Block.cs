@@ -7,20 +7,20 @@ namespace Quorate.Storage.Engine;
 /// The bytes of one block, in native memory so that they cost the garbage collector nothing. Each reader holds a
 /// reference. The last release returns the block to its pool, or frees it if it has none.
 /// </summary>
-internal sealed unsafe class Block : Shared
+internal sealed unsafe class Block : RefCounted
 {
-    private const int Grain = 1024; // A reused allocation wastes less than this many bytes.
-    private const int FineGrain = 256; // The allocation unit above 4 KiB, which a full block slightly exceeds.
-    private const int ValueGrain = 64; // The allocation unit of shorter blocks, which are mostly single values.
-    private const int FineGrainAbove = 4096;
+    private const int MaxWasteBytes = 1024; // A reused allocation wastes less than this many bytes.
+    private const int LargeUnitBytes = 256; // The allocation unit above 4 KiB, which a full block slightly exceeds.
+    private const int SmallUnitBytes = 64; // The allocation unit of shorter blocks, which are mostly single values.
+    private const int LargeUnitThreshold = 4096;
 
-    private readonly BlockPool? _home;
+    private readonly BlockPool? _pool;
     private byte* _bytes;
 
     // The memory is not zeroed.
-    public Block(int length, BlockPool? home = null)
+    public Block(int length, BlockPool? pool = null)
     {
-        _home = home;
+        _pool = pool;
         Resize(length);
     }
 
@@ -42,12 +42,12 @@ internal sealed unsafe class Block : Shared
 
     // True if the allocation can hold this length without wasting much.
     public bool Fits(int length) =>
-        length <= Capacity && Capacity - length < Math.Clamp(length / 4, ValueGrain, Grain);
+        length <= Capacity && Capacity - length < Math.Clamp(length / 4, SmallUnitBytes, MaxWasteBytes);
 
     // Only the pool calls this, on a block without references.
     public void Reuse(int length)
     {
-        Renew();
+        ResetRefCount();
         Resize(length);
     }
 
@@ -68,7 +68,7 @@ internal sealed unsafe class Block : Shared
 
     protected override void Free()
     {
-        if (_home is not null) { _home.Return(this); }
+        if (_pool is not null) { _pool.Return(this); }
         else { FreeMemory(); }
     }
 
@@ -78,8 +78,8 @@ internal sealed unsafe class Block : Shared
         Invariant.Holds(length >= 0, $"a block of {length} bytes");
         if (!Fits(length))
         {
-            int grain = length > FineGrainAbove ? FineGrain : ValueGrain;
-            int capacity = checked((length + grain - 1) / grain * grain);
+            int unit = length > LargeUnitThreshold ? LargeUnitBytes : SmallUnitBytes;
+            int capacity = checked((length + unit - 1) / unit * unit);
             FreeMemory();
             _bytes = (byte*)NativeMemory.Alloc((nuint)capacity);
             Capacity = capacity;
@@ -92,10 +92,10 @@ internal sealed unsafe class Block : Shared
 /// <summary>Unreferenced blocks, kept so that a cache miss can reuse the memory of an evicted block.</summary>
 internal sealed class BlockPool
 {
-    private const int MaxKept = 8;              // Enough for the reads of a few threads.
-    private const int MaxBytesKept = 64 * 1024; // Per block. The memory of large values is freed.
+    private const int MaxPooledBlocks = 8;              // Enough for the reads of a few threads.
+    private const int MaxPooledBlockBytes = 64 * 1024; // Per block. The memory of large values is freed.
 
-    private readonly Block?[] _kept = new Block?[MaxKept];
+    private readonly Block?[] _pooled = new Block?[MaxPooledBlocks];
     private readonly object _gate = new();
     private int _count;
 
@@ -103,15 +103,15 @@ internal sealed class BlockPool
     public Block Rent(int length)
     {
         Block? block = null;
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
             if (_count > 0)
             {
-                int at = _count - 1;
-                while (at > 0 && !_kept[at]!.Fits(length)) { at--; }
-                block = _kept[at];
-                _kept[at] = _kept[--_count];
-                _kept[_count] = null;
+                int index = _count - 1;
+                while (index > 0 && !_pooled[index]!.Fits(length)) { index--; }
+                block = _pooled[index];
+                _pooled[index] = _pooled[--_count];
+                _pooled[_count] = null;
             }
         }
 
@@ -122,12 +122,12 @@ internal sealed class BlockPool
 
     public void Return(Block block)
     {
-        if (block.Capacity > MaxBytesKept) { block.FreeMemory(); }
-        using (Exclusive.Enter(_gate))
+        if (block.Capacity > MaxPooledBlockBytes) { block.FreeMemory(); }
+        using (LockScope.Enter(_gate))
         {
-            if (_count < MaxKept)
+            if (_count < MaxPooledBlocks)
             {
-                _kept[_count++] = block;
+                _pooled[_count++] = block;
                 return;
             }
         }

@@ -23,7 +23,7 @@ public sealed class BlockCache
 
     // Blocks of engines with HasCacheReserve are protected while they fill at most an eighth of the budget.
     private const int ReserveDivisor = 8;
-    private const ulong ReservedFile = 1UL << 63; // Set in the file ids of engines that use the reserve.
+    private const ulong ReserveFlag = 1UL << 63; // Set in the file ids of engines that use the reserve.
     private const int MaxChances = 3;
     private const int ScorePerMiss = 16; // A hit subtracts 1, so the score grows above a miss rate of 1 in 17.
     private const int HighMissScore = 8 * ScorePerMiss;
@@ -31,10 +31,10 @@ public sealed class BlockCache
 
     private readonly Shard[] _shards = new Shard[ShardCount];
     private readonly object _gate = new();
-    private ulong _files;
-    private readonly long _bytes;
-    private long _lent; // Bytes of the capacity that record caches have borrowed.
-    private long _yielded; // Bytes of the capacity that ShrinkBy has released.
+    private ulong _lastFileId;
+    private readonly long _capacity;
+    private long _lentBytes; // Bytes of the capacity that record caches have borrowed.
+    private long _shrunkBytes; // Bytes of the capacity that ShrinkBy has released.
     private int _missScore; // Only a hint: it is not synchronized, so updates may be lost or late.
 
     /// <summary>Creates an empty cache.</summary>
@@ -42,7 +42,7 @@ public sealed class BlockCache
     public BlockCache(long bytes)
     {
         Invariant.Holds(bytes >= 0, $"a cache of {bytes} bytes");
-        _bytes = bytes;
+        _capacity = bytes;
         for (int i = 0; i < ShardCount; i++) { _shards[i] = new Shard(bytes / ShardCount); }
     }
 
@@ -82,40 +82,41 @@ public sealed class BlockCache
     }
 
     /// <summary>True while the recent miss rate is high enough to make prefetching from disk worthwhile.</summary>
-    public bool MissesOften => _missScore >= HighMissScore;
+    public bool HasHighMissRate => _missScore >= HighMissScore;
 
-    private long ShardBudget => Math.Max(_bytes - _lent - _yielded, (_bytes - _lent) / MinKeptDivisor) / ShardCount;
+    private long ShardBudget =>
+        Math.Max(_capacity - _lentBytes - _shrunkBytes, (_capacity - _lentBytes) / MinKeptDivisor) / ShardCount;
 
     /// <summary>
     /// Shrinks the cache by this many bytes below its capacity, but to no less than a quarter. Each call replaces the
     /// previous amount. Thread-safe.
     /// </summary>
-    public void Yield(long bytes)
+    public void ShrinkBy(long bytes)
     {
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
-            _yielded = bytes;
+            _shrunkBytes = bytes;
             foreach (Shard shard in _shards) { shard.Resize(ShardBudget); }
         }
     }
 
     // Changes the part of the budget that a RecordCache (the row cache) borrows. Returns false if too much would be
     // lent.
-    internal bool TryLend(long before, long now)
+    internal bool TryLend(long oldBytes, long newBytes)
     {
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
-            if (now > before && _lent - before + now > _bytes / MaxLentDivisor) { return false; }
-            _lent += now - before;
+            if (newBytes > oldBytes && _lentBytes - oldBytes + newBytes > _capacity / MaxLentDivisor) { return false; }
+            _lentBytes += newBytes - oldBytes;
             foreach (Shard shard in _shards) { shard.Budget = ShardBudget; }
             return true;
         }
     }
 
     // Returns a cache id for one open file, because file numbers are not unique across engines.
-    internal ulong NewFile(bool hasReserve)
+    internal ulong NewFileId(bool hasReserve)
     {
-        using (Exclusive.Enter(_gate)) { return ++_files | (hasReserve ? ReservedFile : 0); }
+        using (LockScope.Enter(_gate)) { return ++_lastFileId | (hasReserve ? ReserveFlag : 0); }
     }
 
     // Returns the block with a reference for the caller, or null. A background job's lookup counts as neither a hit nor
@@ -142,10 +143,10 @@ public sealed class BlockCache
     internal BlockPool PoolFor(ulong file, long offset) => ShardOf(new BlockKey(file, offset)).Pool;
 
     // The cache takes its own reference. A low-priority block, such as one from a scan, enters with no chance.
-    internal void Add(ulong file, long offset, Block block, bool isScanned, int overhead = 0)
+    internal void Add(ulong file, long offset, Block block, bool isLowPriority, int overhead = 0)
     {
         var key = new BlockKey(file, offset);
-        ShardOf(key).Add(key, block, isScanned ? 0 : 1, block.Capacity + overhead);
+        ShardOf(key).Add(key, block, isLowPriority ? 0 : 1, block.Capacity + overhead);
     }
 
     // Drops the blocks of a file that is never read again. It takes the lock once per block, so readers wait little.
@@ -153,34 +154,34 @@ public sealed class BlockCache
     {
         foreach (Shard shard in _shards)
         {
-            while (shard.TakeBlockOf(file) is { } block) { block.Release(); }
+            while (shard.RemoveAnyBlockOf(file) is { } block) { block.Release(); }
         }
     }
 
-    private Shard ShardOf(BlockKey key) => _shards[key.Mixed >> 60];
+    private Shard ShardOf(BlockKey key) => _shards[key.Hash >> 60];
 
     private readonly record struct BlockKey(ulong File, long Offset)
     {
-        public bool HasReserve => File >= ReservedFile;
+        public bool HasReserve => File >= ReserveFlag;
 
-        public ulong Mixed => unchecked(((File * 0x9E3779B97F4A7C15) ^ (ulong)Offset) * 0xD1B54A32D192ED03);
+        public ulong Hash => unchecked(((File * 0x9E3779B97F4A7C15) ^ (ulong)Offset) * 0xD1B54A32D192ED03);
     }
 
     private sealed class KeyComparer : IEqualityComparer<BlockKey>
     {
         public bool Equals(BlockKey x, BlockKey y) => x.File == y.File && x.Offset == y.Offset;
 
-        public int GetHashCode(BlockKey obj) => unchecked((int)(obj.Mixed >> 20));
+        public int GetHashCode(BlockKey obj) => unchecked((int)(obj.Hash >> 20));
     }
 
     private sealed class Shard(long budget)
     {
         private const int NoSlot = -1;
 
-        private readonly Dictionary<BlockKey, int> _slotOf = new(new KeyComparer());
-        private readonly Dictionary<ulong, int> _newestOf = []; // By file: the head of the list of its slots.
+        private readonly Dictionary<BlockKey, int> _slotByKey = new(new KeyComparer());
+        private readonly Dictionary<ulong, int> _newestSlotByFile = []; // By file: the head of the list of its slots.
         private readonly List<Slot> _slots = [];
-        private readonly Stack<int> _empty = [];
+        private readonly Stack<int> _freeSlots = [];
         private readonly object _gate = new();
         private int _hand;
         private long _reservedBytes; // The part of Bytes that belongs to engines with a reserve.
@@ -198,7 +199,7 @@ public sealed class BlockCache
 
         public void Resize(long bytes)
         {
-            using (Exclusive.Enter(_gate))
+            using (LockScope.Enter(_gate))
             {
                 Budget = bytes;
                 while (Bytes > bytes) { EvictOne(); }
@@ -207,20 +208,20 @@ public sealed class BlockCache
 
         public bool Contains(BlockKey key)
         {
-            using (Exclusive.Enter(_gate)) { return _slotOf.ContainsKey(key); }
+            using (LockScope.Enter(_gate)) { return _slotByKey.ContainsKey(key); }
         }
 
         public Block? Find(BlockKey key, bool isForJob)
         {
-            using (Exclusive.Enter(_gate))
+            using (LockScope.Enter(_gate))
             {
-                if (!_slotOf.TryGetValue(key, out int at))
+                if (!_slotByKey.TryGetValue(key, out int index))
                 {
                     if (!isForJob) { Misses++; }
                     return null;
                 }
 
-                ref Slot slot = ref CollectionsMarshal.AsSpan(_slots)[at];
+                ref Slot slot = ref CollectionsMarshal.AsSpan(_slots)[index];
                 if (!isForJob)
                 {
                     Hits++;
@@ -236,39 +237,42 @@ public sealed class BlockCache
         {
             long budget = Budget; // Read once: another thread may lower it, and eviction must terminate.
             if (bytes > budget) { return; }
-            using (Exclusive.Enter(_gate))
+            using (LockScope.Enter(_gate))
             {
-                if (_slotOf.ContainsKey(key)) { return; } // Two readers missed it at once.
+                if (_slotByKey.ContainsKey(key)) { return; } // Two readers missed it at once.
                 while (Bytes + bytes > budget) { EvictOne(); }
                 Bytes += bytes;
                 if (key.HasReserve) { _reservedBytes += bytes; }
                 block.Acquire();
-                int older = _newestOf.GetValueOrDefault(key.File, NoSlot);
+                int older = _newestSlotByFile.GetValueOrDefault(key.File, NoSlot);
                 var slot = new Slot { Key = key, Block = block, Chances = chances, Older = older, Newer = NoSlot };
                 slot.Bytes = bytes;
-                if (_empty.TryPop(out int at)) { _slots[at] = slot; }
+                if (_freeSlots.TryPop(out int index)) { _slots[index] = slot; }
                 else
                 {
-                    at = _slots.Count;
+                    index = _slots.Count;
                     _slots.Add(slot);
                 }
 
-                _slotOf.Add(key, at);
-                _newestOf[key.File] = at;
-                if (older != NoSlot) { CollectionsMarshal.AsSpan(_slots)[older].Newer = at; }
+                _slotByKey.Add(key, index);
+                _newestSlotByFile[key.File] = index;
+                if (older != NoSlot) { CollectionsMarshal.AsSpan(_slots)[older].Newer = index; }
             }
         }
 
         // Removes a block of the file, if there is one. The caller gets the cache's reference.
-        public Block? TakeBlockOf(ulong file)
+        public Block? RemoveAnyBlockOf(ulong file)
         {
-            using (Exclusive.Enter(_gate)) { return _newestOf.TryGetValue(file, out int at) ? Take(at) : null; }
+            using (LockScope.Enter(_gate))
+            {
+                return _newestSlotByFile.TryGetValue(file, out int index) ? RemoveSlot(index) : null;
+            }
         }
 
         private void EvictOne()
         {
             Span<Slot> slots = CollectionsMarshal.AsSpan(_slots);
-            bool sparesReserve = _reservedBytes <= Budget / ReserveDivisor && _reservedBytes < Bytes;
+            bool protectReserved = _reservedBytes <= Budget / ReserveDivisor && _reservedBytes < Bytes;
             while (true)
             {
                 _hand = _hand + 1 < slots.Length ? _hand + 1 : 0;
@@ -280,28 +284,28 @@ public sealed class BlockCache
                     continue;
                 }
 
-                if (slot.Key.HasReserve && sparesReserve) { continue; }
-                Take(_hand).Release();
+                if (slot.Key.HasReserve && protectReserved) { continue; }
+                RemoveSlot(_hand).Release();
                 return;
             }
         }
 
-        private Block Take(int at)
+        private Block RemoveSlot(int index)
         {
             Span<Slot> slots = CollectionsMarshal.AsSpan(_slots);
-            Slot slot = slots[at];
+            Slot slot = slots[index];
             if (slot.Older != NoSlot) { slots[slot.Older].Newer = slot.Newer; }
             if (slot.Newer != NoSlot) { slots[slot.Newer].Older = slot.Older; }
-            else if (slot.Older != NoSlot) { _newestOf[slot.Key.File] = slot.Older; }
-            else { _newestOf.Remove(slot.Key.File); }
+            else if (slot.Older != NoSlot) { _newestSlotByFile[slot.Key.File] = slot.Older; }
+            else { _newestSlotByFile.Remove(slot.Key.File); }
 
             Block block = slot.Block!;
             Bytes -= slot.Bytes;
             if (slot.Key.HasReserve) { _reservedBytes -= slot.Bytes; }
             Invariant.Holds(_reservedBytes >= 0 && _reservedBytes <= Bytes, $"{_reservedBytes} of {Bytes} bytes");
-            _slotOf.Remove(slot.Key);
-            _empty.Push(at);
-            slots[at] = default;
+            _slotByKey.Remove(slot.Key);
+            _freeSlots.Push(index);
+            slots[index] = default;
             return block;
         }
     }

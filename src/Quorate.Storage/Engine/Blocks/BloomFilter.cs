@@ -19,21 +19,21 @@ internal static class BloomFilter
         unchecked
         {
             ulong hash = 0x9E3779B97F4A7C15 ^ ((ulong)prefix.Length * 0xC2B2AE3D27D4EB4F);
-            ReadOnlySpan<byte> whole = prefix;
+            ReadOnlySpan<byte> input = prefix;
             while (prefix.Length >= 8)
             {
                 hash = Mix(hash ^ BinaryPrimitives.ReadUInt64LittleEndian(prefix));
                 prefix = prefix[8..];
             }
 
-            if (whole.Length >= 8 && !prefix.IsEmpty)
+            if (input.Length >= 8 && !prefix.IsEmpty)
             {
-                return Mix(hash ^ (BinaryPrimitives.ReadUInt64LittleEndian(whole[^8..]) >> (64 - (8 * prefix.Length))));
+                return Mix(hash ^ (BinaryPrimitives.ReadUInt64LittleEndian(input[^8..]) >> (64 - (8 * prefix.Length))));
             }
 
-            ulong rest = 0;
-            for (int i = 0; i < prefix.Length; i++) { rest |= (ulong)prefix[i] << (8 * i); }
-            return Mix(hash ^ rest);
+            ulong tail = 0;
+            for (int i = 0; i < prefix.Length; i++) { tail |= (ulong)prefix[i] << (8 * i); }
+            return Mix(hash ^ tail);
         }
     }
 
@@ -52,13 +52,13 @@ internal static class BloomFilter
         bytes.Clear();
         foreach (ulong hash in hashes)
         {
-            ulong at = hash;
+            ulong probeHash = hash;
             ulong step = Step(hash);
             for (int i = 0; i < probes; i++)
             {
-                ulong bit = Bit(at, bytes.Length);
+                ulong bit = BitIndex(probeHash, bytes.Length);
                 bytes[(int)(bit >> 3)] |= (byte)(1 << (int)(bit & 7));
-                at = unchecked(at + step);
+                probeHash = unchecked(probeHash + step);
             }
         }
     }
@@ -70,13 +70,13 @@ internal static class BloomFilter
             int probes = block.IsEmpty ? 0 : block[0];
             if (probes == 0 || block.Length == 1) { return true; }
             ReadOnlySpan<byte> bytes = block[1..];
-            ulong at = hash;
+            ulong probeHash = hash;
             ulong step = Step(hash);
             for (int i = 0; i < probes; i++)
             {
-                ulong bit = Bit(at, bytes.Length);
+                ulong bit = BitIndex(probeHash, bytes.Length);
                 if ((bytes[(int)(bit >> 3)] & (1 << (int)(bit & 7))) == 0) { return false; }
-                at += step;
+                probeHash += step;
             }
 
             return true;
@@ -87,7 +87,7 @@ internal static class BloomFilter
 
     // The high half of the product maps the hash to a bit without a division.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong Bit(ulong at, int bytes) => Math.BigMul(at, (ulong)bytes * 8, out _);
+    private static ulong BitIndex(ulong probeHash, int bytes) => Math.BigMul(probeHash, (ulong)bytes * 8, out _);
 
     // The finalizer of SplitMix64, which mixes all bits of its input.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

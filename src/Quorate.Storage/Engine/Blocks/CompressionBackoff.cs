@@ -8,18 +8,18 @@ internal sealed class CompressionBackoff
     private const int FailuresPerSkip = 4;
     private const int MaxSkips = 15;
 
-    private int _failuresInARow;
-    private int _skips;
+    private int _consecutiveFailures;
+    private int _remainingSkips;
 
     public int Attempts { get; private set; }
 
     // True if the caller should try to compress its next block or value. It must then call Report.
-    public bool ShouldTry() => _skips-- <= 0;
+    public bool ShouldTry() => _remainingSkips-- <= 0;
 
-    public void Report(bool hasShrunk)
+    public void Report(bool succeeded)
     {
         Attempts++;
-        _failuresInARow = hasShrunk ? 0 : _failuresInARow + 1;
-        _skips = Math.Min(_failuresInARow / FailuresPerSkip, MaxSkips);
+        _consecutiveFailures = succeeded ? 0 : _consecutiveFailures + 1;
+        _remainingSkips = Math.Min(_consecutiveFailures / FailuresPerSkip, MaxSkips);
     }
 }

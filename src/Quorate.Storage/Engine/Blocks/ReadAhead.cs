@@ -5,9 +5,9 @@ namespace Quorate.Storage.Engine;
 /// <summary>A read-ahead buffer for a job that reads a whole file block by block.</summary>
 internal sealed class ReadAhead
 {
-    private const int Bytes = 64 * 1024; // Larger reads gain nothing.
+    private const int BufferBytes = 64 * 1024; // Larger reads gain nothing.
 
-    private byte[] _bytes = [];
+    private byte[] _buffer = [];
     private IFile? _file;
     private long _offset;
     private int _count;
@@ -17,13 +17,13 @@ internal sealed class ReadAhead
     public bool TryRead(IFile file, long offset, int length, out ReadOnlySpan<byte> bytes)
     {
         bytes = default;
-        if (length > Bytes) { return false; }
+        if (length > BufferBytes) { return false; }
         if (file != _file || offset < _offset || offset + length > _offset + _count)
         {
-            int room = (int)Math.Min(Bytes, file.Length);
-            if (_bytes.Length < room) { _bytes = ByteArrays.Allocate(room); }
+            int bufferSize = (int)Math.Min(BufferBytes, file.Length);
+            if (_buffer.Length < bufferSize) { _buffer = ByteArrays.Allocate(bufferSize); }
             _file = null;
-            try { _count = file.Read(offset, _bytes); }
+            try { _count = file.Read(offset, _buffer); }
             catch (IOException e) when (e is DiskException or CorruptFileException)
             {
                 return false; // The bad part may lie beyond the requested bytes.
@@ -34,7 +34,7 @@ internal sealed class ReadAhead
             if (length > _count) { return false; }
         }
 
-        bytes = _bytes.AsSpan((int)(offset - _offset), length);
+        bytes = _buffer.AsSpan((int)(offset - _offset), length);
         return true;
     }
 }

@@ -21,7 +21,7 @@ internal static class StoredBlock
     private const int MaxLengthBytes = 5;
 
     /// <summary>Returns the size on disk, including the trailer, for a handle's length.</summary>
-    public static int BytesOf(uint version, int length) => checked(length + (version == TableFormat.PlainVersion ? 0 : 1) + ChecksumBytes);
+    public static int SizeOnDisk(uint version, int length) => checked(length + (version == TableFormat.PlainVersion ? 0 : 1) + ChecksumBytes);
 
     /// <summary>Verifies a block that was read from a file, and decompresses it.</summary>
     /// <param name="block">
@@ -32,12 +32,13 @@ internal static class StoredBlock
     /// <param name="version">The file's format version.</param>
     /// <param name="pool">Provides the memory for decompression; null to allocate it.</param>
     /// <returns>The defect, worded to follow "the block"; null if the block is valid.</returns>
-    public static string? Open(ref Block block, ulong file, BlockHandle handle, uint version, BlockPool? pool)
+    public static string? VerifyAndDecode(
+        ref Block block, ulong file, BlockHandle handle, uint version, BlockPool? pool)
     {
-        ReadOnlySpan<byte> covered = block.Span[..^ChecksumBytes];
+        ReadOnlySpan<byte> checksummed = block.Span[..^ChecksumBytes];
         uint expected = BinaryPrimitives.ReadUInt32LittleEndian(block.Span[^ChecksumBytes..]);
-        if (expected != Checksum(file, handle.Offset, covered)) { return "has a wrong checksum"; }
-        byte kind = version == TableFormat.PlainVersion ? Raw : covered[^1];
+        if (expected != Checksum(file, handle.Offset, checksummed)) { return "has a wrong checksum"; }
+        byte kind = version == TableFormat.PlainVersion ? Raw : checksummed[^1];
         block.Truncate(handle.Length);
         return kind switch
         {
@@ -71,9 +72,9 @@ internal static class StoredBlock
         int limit = block.Length - (block.Length / MinSavingDivisor) - MaxLengthBytes;
         if (limit <= 0) { return false; }
         writer.VarUInt((ulong)block.Length);
-        int head = writer.Length;
+        int dataStart = writer.Length;
         int compressed = LZ4Codec.Encode(block, writer.Reserve(limit));
-        writer.Truncate(compressed > 0 ? head + compressed : start);
+        writer.Truncate(compressed > 0 ? dataStart + compressed : start);
         return compressed > 0;
     }
 
@@ -84,15 +85,15 @@ internal static class StoredBlock
         ulong length = reader.VarUInt();
         ReadOnlySpan<byte> compressed = block.Span[reader.Offset..];
         if (reader.Failed || length > int.MaxValue || (long)length > MaxRatio * compressed.Length) { return $"says it has {length} bytes"; }
-        Block plain = pool?.Rent((int)length) ?? new Block((int)length);
-        if (LZ4Codec.Decode(compressed, plain.Span) != (int)length)
+        Block decompressed = pool?.Rent((int)length) ?? new Block((int)length);
+        if (LZ4Codec.Decode(compressed, decompressed.Span) != (int)length)
         {
-            plain.Release();
+            decompressed.Release();
             return $"cannot be unpacked to {length} bytes";
         }
 
         block.Release();
-        block = plain;
+        block = decompressed;
         return null;
     }
 

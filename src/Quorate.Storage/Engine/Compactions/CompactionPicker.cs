@@ -17,12 +17,12 @@ internal static class CompactionPicker
     // Returns the compaction of the level with the highest score, or null if no level has reached its target.
     public static Compaction? Pick(TableSet tables, EngineOptions options)
     {
-        LevelShape shape = ShapeOf(tables, options);
+        LevelTargets targets = TargetsOf(tables, options);
         int from = -1;
         Int128 maxScore = 999;
         for (int level = 0; level < TableSet.Bottom; level++)
         {
-            Int128 score = ScoreOf(tables, level, shape, options);
+            Int128 score = ScoreOf(tables, level, targets, options);
             if (score > maxScore)
             {
                 from = level;
@@ -33,12 +33,12 @@ internal static class CompactionPicker
         return from switch
         {
             < 0 => null,
-            0 => PickLevel0(tables, options, shape),
-            _ => PickFiles(tables, options, from, NextUsed(tables, from, shape.Base)),
+            0 => PickLevel0(tables, options, targets),
+            _ => PickFiles(tables, options, from, NextNonEmptyLevel(tables, from, targets.Base)),
         };
     }
 
-    public static LevelShape ShapeOf(TableSet tables, EngineOptions options)
+    public static LevelTargets TargetsOf(TableSet tables, EngineOptions options)
     {
         long largest = 0;
         for (int level = 1; level < TableSet.LevelCount; level++) { largest = Math.Max(largest, tables.BytesOf(level)); }
@@ -46,58 +46,63 @@ internal static class CompactionPicker
     }
 
     // Returns the files of level 0's target level if a compaction of level 0 is due, and otherwise none.
-    public static ImmutableArray<TableFile> DueBelowLevel0(TableSet tables, EngineOptions options)
+    public static ImmutableArray<TableFile> Level0TargetFilesIfDue(TableSet tables, EngineOptions options)
     {
-        LevelShape shape = ShapeOf(tables, options);
-        return ScoreOf(tables, 0, shape, options) > 999 ? tables.Levels[NextUsed(tables, 0, shape.Base)] : [];
+        LevelTargets targets = TargetsOf(tables, options);
+        return ScoreOf(tables, 0, targets, options) > 999
+            ? tables.Levels[NextNonEmptyLevel(tables, 0, targets.Base)]
+            : [];
     }
 
     // The compaction debt: the bytes by which the levels exceed their targets, plus level 0 if it is due.
     public static long DebtOf(TableSet tables, EngineOptions options)
     {
-        LevelShape shape = ShapeOf(tables, options);
-        Int128 debt = ScoreOf(tables, 0, shape, options) > 999 ? tables.BytesOf(0) : 0;
-        for (int level = 1; level < TableSet.Bottom; level++) { debt += Int128.Max(0, tables.BytesOf(level) - shape.TargetOf(level)); }
+        LevelTargets targets = TargetsOf(tables, options);
+        Int128 debt = ScoreOf(tables, 0, targets, options) > 999 ? tables.BytesOf(0) : 0;
+        for (int level = 1; level < TableSet.Bottom; level++) { debt += Int128.Max(0, tables.BytesOf(level) - targets.TargetOf(level)); }
         return (long)debt;
     }
 
     // Compacts all files into the lowest level in use. Returns null if there are no files.
     public static Compaction? PickAll(TableSet tables)
     {
-        int first = NextUsed(tables, -1, TableSet.LevelCount);
-        return first == TableSet.LevelCount ? null : new(tables, first, LowestOf(tables), tables.Levels);
+        int first = NextNonEmptyLevel(tables, -1, TableSet.LevelCount);
+        return first == TableSet.LevelCount ? null : new(tables, first, LowestUsedLevel(tables), tables.Levels);
     }
 
     // Picks the first file of a level whose number is below the limit, or returns null. The file goes to the next
     // non-empty level, or is rewritten in place if there is none. Level 0 is compacted as a whole.
-    public static Compaction? PickOld(TableSet tables, int level, ulong before) =>
-        tables.Levels[level].FirstOrDefault(table => table.Info.Number < before) is { } old ? Rewrite(tables, level, old) : null;
+    public static Compaction? PickOlderThan(TableSet tables, int level, ulong numberLimit) =>
+        tables.Levels[level].FirstOrDefault(table => table.Info.Number < numberLimit) is { } old ? PlanRewrite(tables, level, old) : null;
 
     // Picks a file with deleted ranges, if such ranges cover records that point to a large part of the value files
     // (blob files). Compacting it drops those pointers, so that the values can be freed.
-    public static Compaction? PickForHiddenValues(TableSet tables)
+    public static Compaction? PickForRangeDeletedValues(TableSet tables)
     {
-        for (int level = 0; tables.HidesValues && (level == 0 || !tables.IsLowest(level)); level++)
+        for (int level = 0; tables.HasManyRangeDeletedValues && (level == 0 || !tables.IsBottommost(level)); level++)
         {
-            if (tables.Levels[level].FirstOrDefault(static table => !table.Ranges.IsEmpty) is { } found) { return Rewrite(tables, level, found); }
+            if (tables.Levels[level].FirstOrDefault(static table => !table.RangeTombstones.IsEmpty) is { } found) { return PlanRewrite(tables, level, found); }
         }
 
         return null;
     }
 
     // Picks bottom files that newer deleted ranges mostly hide, to rewrite them without the hidden records.
-    public static Compaction? PickMostlyHidden(TableSet tables) =>
-        tables.MostlyHidden.IsEmpty ? null : Merge(tables, TableSet.Bottom, tables.MostlyHidden, TableSet.Bottom);
+    public static Compaction? PickMostlyRangeDeleted(TableSet tables) =>
+        tables.MostlyRangeDeletedFiles.IsEmpty
+            ? null
+            : PlanMerge(tables, TableSet.Bottom, tables.MostlyRangeDeletedFiles, TableSet.Bottom);
 
-    private static Compaction Rewrite(TableSet tables, int level, TableFile file)
+    private static Compaction PlanRewrite(TableSet tables, int level, TableFile file)
     {
-        int toLevel = tables.IsLowest(level) && level > 0 ? level : NextUsed(tables, level, TableSet.Bottom);
-        return Merge(tables, level, level == 0 ? tables.Levels[0] : [file], toLevel);
+        int toLevel =
+            tables.IsBottommost(level) && level > 0 ? level : NextNonEmptyLevel(tables, level, TableSet.Bottom);
+        return PlanMerge(tables, level, level == 0 ? tables.Levels[0] : [file], toLevel);
     }
 
     // The size of a level in thousandths of its target. Level 0 is scored by its runs, which slow down reads; by its
     // files, which take memory even if they form one run; and by its bytes.
-    private static Int128 ScoreOf(TableSet tables, int level, LevelShape shape, EngineOptions options)
+    private static Int128 ScoreOf(TableSet tables, int level, LevelTargets targets, EngineOptions options)
     {
         if (level == 0)
         {
@@ -106,21 +111,21 @@ internal static class CompactionPicker
         }
 
         // Files above the base level remain from when the store was larger. They are always due, at a low priority.
-        Int128 weight = tables.WeightOf(level);
-        return weight == 0 ? 0 : level < shape.Base ? Int128.Max(1000, weight * 1000 / options.Level1Bytes) : weight * 1000 / shape.TargetOf(level);
+        Int128 weight = tables.CompensatedBytesOf(level);
+        return weight == 0 ? 0 : level < targets.Base ? Int128.Max(1000, weight * 1000 / options.Level1Bytes) : weight * 1000 / targets.TargetOf(level);
     }
 
-    private static Compaction PickLevel0(TableSet tables, EngineOptions options, LevelShape shape)
+    private static Compaction PickLevel0(TableSet tables, EngineOptions options, LevelTargets targets)
     {
-        int toLevel = NextUsed(tables, 0, shape.Base);
+        int toLevel = NextNonEmptyLevel(tables, 0, targets.Base);
         if (tables.Level0Runs < options.Level0Files)
         {
-            return FindTrivialMove(tables, options, toLevel) ?? MergeTouched(tables, tables.Levels[0], toLevel);
+            return FindTrivialMove(tables, options, toLevel) ?? PlanLevel0Merge(tables, tables.Levels[0], toLevel);
         }
 
-        Compaction down = MergeTouched(tables, Deepest(tables), toLevel);
-        bool isCostly = BytesOf(down.InputsOf(toLevel)) > MaxRewriteFactor * BytesOf(down.InputsOf(0));
-        return isCostly && tables.Level0Runs > 1 ? Merge(tables, 0, NewestRuns(tables), 0) : down;
+        Compaction intoBase = PlanLevel0Merge(tables, DeepestOverlapGroup(tables), toLevel);
+        bool isCostly = BytesOf(intoBase.InputsOf(toLevel)) > MaxRewriteFactor * BytesOf(intoBase.InputsOf(0));
+        return isCostly && tables.Level0Runs > 1 ? PlanMerge(tables, 0, NewestRuns(tables), 0) : intoBase;
     }
 
     // Finds a large file that overlaps no other, as ascending keys produce. It can move down without being rewritten.
@@ -128,10 +133,10 @@ internal static class CompactionPicker
     {
         foreach (TableFile table in tables.Levels[0])
         {
-            if (table.LevelBytes < options.FileBytes / 2) { continue; }
+            if (table.CompactionBytes < options.FileBytes / 2) { continue; }
             if (tables.Levels[0].Count(other => Overlap(table, other)) > 1) { continue; }
-            Compaction alone = Merge(tables, 0, [table], toLevel);
-            if (alone.IsMove) { return alone; }
+            Compaction candidate = PlanMerge(tables, 0, [table], toLevel);
+            if (candidate.IsTrivialMove) { return candidate; }
         }
 
         return null;
@@ -139,14 +144,14 @@ internal static class CompactionPicker
 
     // Returns a file of level 0's newest run, where the most files overlap, and all files of level 0 that overlap it
     // directly or transitively.
-    private static ImmutableArray<TableFile> Deepest(TableSet tables)
+    private static ImmutableArray<TableFile> DeepestOverlapGroup(TableSet tables)
     {
         ImmutableArray<TableFile> connected = [tables.Runs[0][0]];
         while (true)
         {
-            ImmutableArray<TableFile> more = Overlapping(tables.Levels[0], connected);
-            if (more.Length == connected.Length) { return more; }
-            connected = more;
+            ImmutableArray<TableFile> expanded = Overlapping(tables.Levels[0], connected);
+            if (expanded.Length == connected.Length) { return expanded; }
+            connected = expanded;
         }
     }
 
@@ -178,21 +183,21 @@ internal static class CompactionPicker
         long minCost = long.MaxValue;
         for (int first = 0; first < upper.Length; first++)
         {
-            int at = TableSet.FirstNotBefore(lower, upper[first].Info.Smallest);
+            int at = TableSet.FindFile(lower, upper[first].Info.Smallest);
             long rewritten = groupBytes / OverheadDivisor;
             long bytes = 0;
             long weight = 0;
             for (int last = first; last < upper.Length; last++)
             {
                 TableFile table = upper[last];
-                bytes += table.LevelBytes;
+                bytes += table.CompactionBytes;
                 if (last > first && bytes > groupBytes) { break; }
                 for (; at < lower.Length && StartsBeforeEnd(lower[at], table); at++)
                 {
-                    rewritten += lower[at].LevelBytes;
+                    rewritten += lower[at].CompactionBytes;
                 }
 
-                weight += tables.WeightOf(table);
+                weight += tables.CompensatedBytesOf(table);
                 long cost = rewritten * 1000 / weight;
                 if (cost >= minCost) { continue; }
                 minCost = cost;
@@ -200,14 +205,14 @@ internal static class CompactionPicker
             }
         }
 
-        return Merge(tables, from, upper.Slice(best.First, best.Count), to);
+        return PlanMerge(tables, from, upper.Slice(best.First, best.Count), to);
     }
 
     // Compacts files of level 0 with the overlapping files of the target level. It leaves out those target files within
     // whose bounds level 0 has no record and no deleted range (see UntouchedFiles).
-    private static Compaction MergeTouched(TableSet tables, ImmutableArray<TableFile> upper, int to)
+    private static Compaction PlanLevel0Merge(TableSet tables, ImmutableArray<TableFile> upper, int to)
     {
-        ImmutableArray<TableFile> skipped = Overlapping(tables.Untouched, upper);
+        ImmutableArray<TableFile> skipped = Overlapping(tables.SkippableFiles, upper);
         var numbers = new SortedSet<ulong>(skipped.Select(static table => table.Info.Number));
         var inputs = new ImmutableArray<TableFile>[TableSet.LevelCount];
         Array.Fill(inputs, []);
@@ -216,7 +221,7 @@ internal static class CompactionPicker
         return new(tables, 0, to, [.. inputs]) { Skipped = skipped, SplitsAtStreaks = !inputs[to].IsEmpty };
     }
 
-    private static Compaction Merge(TableSet tables, int from, ImmutableArray<TableFile> upper, int to)
+    private static Compaction PlanMerge(TableSet tables, int from, ImmutableArray<TableFile> upper, int to)
     {
         var inputs = new ImmutableArray<TableFile>[TableSet.LevelCount];
         Array.Fill(inputs, []);
@@ -226,14 +231,14 @@ internal static class CompactionPicker
     }
 
     // Returns the first non-empty level below the given one, or the limit if that comes first.
-    private static int NextUsed(TableSet tables, int level, int limit)
+    private static int NextNonEmptyLevel(TableSet tables, int level, int limit)
     {
         do { level++; }
         while (level < limit && tables.Levels[level].IsEmpty);
         return level;
     }
 
-    private static int LowestOf(TableSet tables)
+    private static int LowestUsedLevel(TableSet tables)
     {
         int level = TableSet.Bottom;
         while (level > 0 && tables.Levels[level].IsEmpty) { level--; }
@@ -247,10 +252,10 @@ internal static class CompactionPicker
         return [.. tables.Where(table => table.Info.Overlaps(smallest, end))];
     }
 
-    private static bool Overlap(TableFile one, TableFile other) => one.Info.Overlaps(other.Info);
+    private static bool Overlap(TableFile table, TableFile other) => table.Info.Overlaps(other.Info);
 
-    private static bool StartsBeforeEnd(TableFile one, TableFile other) =>
-        one.Info.Smallest.AsSpan().SequenceCompareTo(other.Info.End) < 0;
+    private static bool StartsBeforeEnd(TableFile table, TableFile other) =>
+        table.Info.Smallest.AsSpan().SequenceCompareTo(other.Info.End) < 0;
 
-    private static long BytesOf(ImmutableArray<TableFile> tables) => tables.Sum(static table => table.LevelBytes);
+    private static long BytesOf(ImmutableArray<TableFile> tables) => tables.Sum(static table => table.CompactionBytes);
 }

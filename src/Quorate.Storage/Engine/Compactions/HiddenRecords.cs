@@ -8,7 +8,7 @@ namespace Quorate.Storage.Engine;
 /// bytes however much it covers. In key ranges without further writes, such as the rows of deleted Redis collections,
 /// no size-triggered compaction would move it down and free the space.
 /// </summary>
-internal static class HiddenRecords
+internal static class RangeDeletedFiles
 {
     private const int MaxFiles = 16; // Per compaction. Their remaining records fill only a few files.
 
@@ -22,31 +22,36 @@ internal static class HiddenRecords
     /// </param>
     public static ImmutableArray<TableFile> Find(TableSet tables, long minBytes)
     {
-        if (tables.RangeHull.IsEmpty || tables.BytesOf(TableSet.Bottom) < minBytes) { return []; }
-        KeyRanges above = tables.Ranges[..^1].Aggregate(KeyRanges.None, static (all, ranges) => all.Union(ranges));
+        if (tables.RangeTombstoneSpan.IsEmpty || tables.BytesOf(TableSet.Bottom) < minBytes) { return []; }
+        KeyRanges newerRanges =
+            tables.RangeTombstones[..^1].Aggregate(KeyRanges.None, static (all, ranges) => all.Union(ranges));
         var found = new List<TableFile>();
         foreach (TableFile table in tables.Levels[TableSet.Bottom])
         {
-            if (IsMostlyHidden(table, above)) { found.Add(table); }
-            else if (AreWorthIt()) { break; }
+            if (IsMostlyCovered(table, newerRanges)) { found.Add(table); }
+            else if (IsWorthRewriting()) { break; }
             else { found.Clear(); }
             if (found.Count == MaxFiles) { break; }
         }
 
-        return AreWorthIt() ? [.. found] : [];
+        return IsWorthRewriting() ? [.. found] : [];
 
-        bool AreWorthIt() => found.Count == MaxFiles || found.Sum(static table => table.Bytes) >= minBytes;
+        bool IsWorthRewriting() => found.Count == MaxFiles || found.Sum(static table => table.Bytes) >= minBytes;
     }
 
     // Tests only the keys in the root block of the table's index, because there may be a million ranges.
     // RangeDeletedValues handles the tables that point into value files.
-    private static bool IsMostlyHidden(TableFile table, KeyRanges above)
+    private static bool IsMostlyCovered(TableFile table, KeyRanges newerRanges)
     {
-        if (!table.Values.IsEmpty || !above.Overlaps(table.Info.Smallest, table.Info.End)) { return false; }
+        if (!table.ReferencedValueFiles.IsEmpty || !newerRanges.Overlaps(table.Info.Smallest, table.Info.End))
+        {
+            return false;
+        }
+
         try
         {
-            (int all, int hidden) = table.CountRootEntries(above.Contains);
-            return hidden > all / 2;
+            (int all, int covered) = table.CountRootEntries(newerRanges.Contains);
+            return covered > all / 2;
         }
         catch (Exception failure) when (failure is DiskException or CorruptFileException)
         {

@@ -6,7 +6,7 @@ namespace Quorate.Storage.Engine;
 /// Estimates the bytes in value files (blob files) whose keys are covered by newer range tombstones. A range tombstone
 /// takes a few bytes however much it covers, so size-triggered compactions would take a long time to drop those keys.
 /// </summary>
-internal static class HiddenValues
+internal static class RangeDeletedValues
 {
     /// <summary>
     /// Returns the covered bytes, to the nearest block of each table. It reads only indexes. After a read error it
@@ -14,20 +14,20 @@ internal static class HiddenValues
     /// </summary>
     public static long Estimate(TableSet tables)
     {
-        if (tables.RangeHull.IsEmpty || tables.Values.Bytes == 0) { return 0; }
+        if (tables.RangeTombstoneSpan.IsEmpty || tables.Values.Bytes == 0) { return 0; }
         var cursor = new TableCursor(BlockUse.Sequential);
-        long hidden = 0;
-        KeyRanges above = KeyRanges.None;
+        long total = 0;
+        KeyRanges newerRanges = KeyRanges.None;
         try
         {
             for (int run = 0; run < tables.Runs.Length; run++)
             {
                 foreach (TableFile table in tables.Runs[run])
                 {
-                    if (!above.IsEmpty && !table.Values.IsEmpty) { hidden += HiddenOf(table, above.Within(table.Info.Smallest, table.Info.End), cursor); }
+                    if (!newerRanges.IsEmpty && !table.ReferencedValueFiles.IsEmpty) { total += CoveredValueBytes(table, newerRanges.Within(table.Info.Smallest, table.Info.End), cursor); }
                 }
 
-                above = above.Union(tables.Ranges[run]);
+                newerRanges = newerRanges.Union(tables.RangeTombstones[run]);
             }
         }
         catch (Exception failure) when (failure is DiskException or CorruptFileException) { }
@@ -36,14 +36,14 @@ internal static class HiddenValues
             cursor.Release();
         }
 
-        return hidden;
+        return total;
     }
 
-    private static long HiddenOf(TableFile table, KeyRanges ranges, TableCursor cursor)
+    private static long CoveredValueBytes(TableFile table, KeyRanges ranges, TableCursor cursor)
     {
         long covered = 0;
         for (int i = 0; i < ranges.Count; i++) { covered += table.OffsetOf(ranges[i].Upper, cursor) - table.OffsetOf(ranges[i].Lower, cursor); }
-        Int128 values = table.Properties.Values.Sum(static use => use.Bytes);
-        return (long)(values * covered / table.Length);
+        Int128 valueBytes = table.Properties.Values.Sum(static use => use.Bytes);
+        return (long)(valueBytes * covered / table.Length);
     }
 }

@@ -9,7 +9,7 @@ namespace Quorate.Storage.Engine;
 /// With fixed targets, a new bottom level may be smaller than the level above it, and most deleted or overwritten data
 /// then stays on disk (Dong et al., "Optimizing Space Amplification in RocksDB", CIDR 2017).
 /// </remarks>
-internal sealed class LevelShape
+internal sealed class LevelTargets
 {
     private const int MaxFactor = 10;
 
@@ -18,7 +18,7 @@ internal sealed class LevelShape
     /// <summary>Computes the targets.</summary>
     /// <param name="largestBytes">The size of the largest level.</param>
     /// <param name="baseBytes">The target size of the base level. In a smaller store, the bottom is the base.</param>
-    public LevelShape(long largestBytes, long baseBytes)
+    public LevelTargets(long largestBytes, long baseBytes)
     {
         Base = TableSet.Bottom;
         for (Int128 size = largestBytes; size > baseBytes && Base > 1; size /= MaxFactor) { Base--; }

@@ -16,31 +16,31 @@ internal static class UntouchedFiles
     /// </summary>
     public static ImmutableArray<TableFile> Find(TableSet tables, EngineOptions options)
     {
-        ImmutableArray<TableFile> lower = CompactionPicker.DueBelowLevel0(tables, options);
-        if (lower.IsEmpty) { return []; }
+        ImmutableArray<TableFile> targetFiles = CompactionPicker.Level0TargetFilesIfDue(tables, options);
+        if (targetFiles.IsEmpty) { return []; }
         var sources = new SourceCursor[tables.Level0Runs];
         KeyRanges deleted = KeyRanges.None;
         for (int run = 0; run < sources.Length; run++)
         {
             sources[run] = new LevelCursor(tables.Runs[run], BlockUse.Sample, KeyRanges.None);
-            deleted = deleted.Union(tables.Ranges[run]);
+            deleted = deleted.Union(tables.RangeTombstones[run]);
         }
 
-        var upper = new MergingCursor(sources);
+        var level0 = new MergingCursor(sources);
         var found = new List<TableFile>();
         try
         {
-            for (int at = 0; at < lower.Length; at++)
+            for (int i = 0; i < targetFiles.Length; i++)
             {
                 // A file with few records is skipped only if both neighbors are large and skipped too. Otherwise small
                 // files would accumulate.
-                int margin = IsLarge(at) ? 0 : 1;
-                if (!IsLarge(at - margin) || !IsLarge(at + margin)) { continue; }
-                byte[] smallest = lower[at - margin].Info.Smallest;
-                byte[] end = lower[at + margin].Info.End;
+                int neighbors = IsLarge(i) ? 0 : 1;
+                if (!IsLarge(i - neighbors) || !IsLarge(i + neighbors)) { continue; }
+                byte[] smallest = targetFiles[i - neighbors].Info.Smallest;
+                byte[] end = targetFiles[i + neighbors].Info.End;
                 if (deleted.Overlaps(smallest, end)) { continue; }
-                upper.Seek(smallest);
-                if (!upper.IsValid || upper.Key.SequenceCompareTo(end) >= 0) { found.Add(lower[at]); }
+                level0.Seek(smallest);
+                if (!level0.IsValid || level0.Key.SequenceCompareTo(end) >= 0) { found.Add(targetFiles[i]); }
             }
 
             return [.. found];
@@ -51,9 +51,9 @@ internal static class UntouchedFiles
         }
         finally
         {
-            upper.Release();
+            level0.Release();
         }
 
-        bool IsLarge(int index) => index >= 0 && index < lower.Length && options.IsSkippable(lower[index]);
+        bool IsLarge(int index) => index >= 0 && index < targetFiles.Length && options.IsSkippable(targetFiles[index]);
     }
 }

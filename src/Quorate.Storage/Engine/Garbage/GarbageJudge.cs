@@ -4,7 +4,7 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>What a rewrite of one table does with a record.</summary>
-internal enum Verdict
+internal enum RecordAction
 {
     Keep,
     Drop,
@@ -12,47 +12,47 @@ internal enum Verdict
     /// <summary>
     /// The compaction filter drops the record, but an older file may have the key: a tombstone takes its place.
     /// </summary>
-    Delete,
+    WriteTombstone,
 }
 
 /// <summary>
-/// Decides which records of one table are garbage, given the memtables and all other tables. <see cref="SurveyJob"/>
+/// Decides which records of one table are garbage, given the memtables and all other tables. <see cref="SampleJob"/>
 /// uses it to estimate the garbage and <see cref="PurgeJob"/> to remove it, so both apply the same rules. A record is
 /// garbage if a newer record or range tombstone covers it, if the compaction filter drops it, or if it is a tombstone
 /// whose key no older table may have. Keys must be passed in ascending order.
 /// </summary>
-internal sealed class GarbageJudge : IDisposable
+internal sealed class GarbageClassifier : IDisposable
 {
     private const int MaxSteps = 4; // After this many Next calls on the newer data, a seek is cheaper.
 
     private readonly ReadView _view;
     private readonly TableFile _table;
     private readonly int _run;
-    private readonly KeyRanges _hidden;
+    private readonly KeyRanges _newerRanges;
     private readonly EngineKeys _keys;
     private readonly ICompactionFilter? _filter;
     private readonly MergingCursor _newer;
     private readonly ByteWriter _lastFiltered = new(); // The last key that the filter has seen.
-    private int _near; // The search hint for _hidden.
+    private int _rangeHint; // The search hint for _hidden.
 
     /// <param name="view">The memtables and tables.</param>
     /// <param name="table">The table.</param>
     /// <param name="run">The index of the table's sorted run in <see cref="TableSet.Runs"/>.</param>
-    /// <param name="hidden">The range tombstones of the memtables and of newer runs.</param>
+    /// <param name="newerRanges">The range tombstones of the memtables and of newer runs.</param>
     /// <param name="keys">The state machine's description of its keys.</param>
-    public GarbageJudge(ReadView view, TableFile table, int run, KeyRanges hidden, EngineKeys keys)
+    public GarbageClassifier(ReadView view, TableFile table, int run, KeyRanges newerRanges, EngineKeys keys)
     {
-        (_view, _table, _run, _hidden, _keys) = (view, table, run, hidden, keys);
+        (_view, _table, _run, _newerRanges, _keys) = (view, table, run, newerRanges, keys);
         _filter = keys.CreateFilter(view);
-        _newer = view.State.OpenNewest(run, view.Sequence);
+        _newer = view.State.OpenNewestRuns(run, view.Sequence);
     }
 
     /// <summary>Starts at a key, or jumps ahead to it.</summary>
-    public void Begin(ReadOnlySpan<byte> key)
+    public void SeekTo(ReadOnlySpan<byte> key)
     {
         _newer.Seek(key);
         if (_filter is null) { return; }
-        MergingCursor rows = _view.State.OpenNewest(_run + 1, _view.Sequence);
+        MergingCursor rows = _view.State.OpenNewestRuns(_run + 1, _view.Sequence);
         try
         {
             rows.SeekBefore(key);
@@ -65,14 +65,20 @@ internal sealed class GarbageJudge : IDisposable
     }
 
     /// <summary>Classifies the current record of a cursor on the table.</summary>
-    public Verdict Judge(SourceCursor record)
+    public RecordAction Classify(SourceCursor record)
     {
         ReadOnlySpan<byte> key = record.Key;
-        if (_hidden.Find(key, ref _near) >= 0 || IsShadowed(key)) { return Verdict.Drop; }
-        if (!record.IsTombstone && _filter is null) { return Verdict.Keep; }
+        if (_newerRanges.Find(key, ref _rangeHint) >= 0 || IsShadowed(key)) { return RecordAction.Drop; }
+        if (!record.IsTombstone && _filter is null) { return RecordAction.Keep; }
         ReadOnlySpan<byte> prefix = EngineFiles.FilterPrefix(_keys.FilterPrefixLength, key);
-        if (!record.IsTombstone && Keeps(record, isAlone: !OthersMayHold(prefix))) { return Verdict.Keep; }
-        return !OlderMayHold(key, prefix) ? Verdict.Drop : record.IsTombstone ? Verdict.Keep : Verdict.Delete;
+        if (!record.IsTombstone && FilterKeeps(record, isOnlyInThisTable: !OthersMayContain(prefix)))
+        {
+            return RecordAction.Keep;
+        }
+
+        return !OlderMayContain(key, prefix)
+            ? RecordAction.Drop
+            : record.IsTombstone ? RecordAction.Keep : RecordAction.WriteTombstone;
     }
 
     public void Dispose() => _newer.Release();
@@ -95,34 +101,34 @@ internal sealed class GarbageJudge : IDisposable
     private void FeedFilter(SourceCursor other)
     {
         if (_filter is null || !other.IsValid || other.IsTombstone) { return; }
-        if (other.Key.SequenceCompareTo(_lastFiltered.Written) > 0) { Keeps(other, isAlone: false); }
+        if (other.Key.SequenceCompareTo(_lastFiltered.Written) > 0) { FilterKeeps(other, isOnlyInThisTable: false); }
     }
 
-    private bool Keeps(SourceCursor record, bool isAlone)
+    private bool FilterKeeps(SourceCursor record, bool isOnlyInThisTable)
     {
         _lastFiltered.Clear();
         _lastFiltered.Raw(record.Key);
-        return _filter!.Keep(record.Key, record.Head.Bytes, isAlone);
+        return _filter!.Keep(record.Key, record.Head.Bytes, isOnlyInThisTable);
     }
 
-    private bool OlderMayHold(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix)
+    private bool OlderMayContain(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix)
     {
         ulong hash = BloomFilter.Hash(prefix);
         foreach (ImmutableArray<TableFile> run in _view.State.Tables.Runs.AsSpan()[(_run + 1)..])
         {
-            int at = TableSet.FirstNotBefore(run, key);
-            if (at < run.Length && run[at].Info.MayHold(key) && run[at].MayContain(hash)) { return true; }
+            int at = TableSet.FindFile(run, key);
+            if (at < run.Length && run[at].Info.IsInBounds(key) && run[at].MayContain(hash)) { return true; }
         }
 
         return false;
     }
 
-    private bool OthersMayHold(ReadOnlySpan<byte> prefix)
+    private bool OthersMayContain(ReadOnlySpan<byte> prefix)
     {
         ulong hash = BloomFilter.Hash(prefix);
         foreach (ImmutableArray<TableFile> run in _view.State.Tables.Runs)
         {
-            int at = TableSet.FirstNotBefore(run, prefix);
+            int at = TableSet.FindFile(run, prefix);
             for (; at < run.Length && Compaction.StartsAtOrBefore(run[at].Info.Smallest, prefix); at++)
             {
                 if (run[at] != _table && run[at].MayContain(hash)) { return true; }

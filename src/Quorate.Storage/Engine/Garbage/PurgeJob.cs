@@ -10,56 +10,62 @@ namespace Quorate.Storage.Engine;
 /// <param name="view">A snapshot of the flushed state. The job disposes it.</param>
 /// <param name="table">The table.</param>
 /// <param name="level">Its level.</param>
-/// <param name="evacuated">
+/// <param name="collectedFiles">
 /// The value files (blob files) that are being garbage collected. The job copies the table's values from them to new
 /// files.
 /// </param>
 /// <param name="number">The new table's number. In level 0 it is greater than those of all existing files.</param>
-/// <param name="reserved">How many file numbers it may use. All but the first are for further value files.</param>
+/// <param name="reservedNumbers">How many file numbers it may use. All but the first are for further value files.</param>
 internal sealed class PurgeJob(
-    EngineContext context, ReadView view, TableFile table, int level, ImmutableArray<ulong> evacuated, ulong number,
-    int reserved) : EngineJob
+    EngineContext context, ReadView view, TableFile table, int level, ImmutableArray<ulong> collectedFiles,
+    ulong number,
+    int reservedNumbers) : EngineJob
 {
     public override string Name => "purge";
 
-    public override bool IsMerge => true;
+    public override bool IsLowPriority => true;
 
     public TableFile Table => table;
 
     public int Level => level;
 
-    public TableOutputs Outputs { get; } = new(context, level, number, reserved) { Evacuated = evacuated };
+    public TableOutputs Outputs { get; } =
+        new(context, level, number, reservedNumbers) { ValueFilesToRewrite = collectedFiles };
 
     public override void Run()
     {
         TableSet tables = view.State.Tables;
         int run = 0;
-        KeyRanges hidden = KeyRanges.None;
+        KeyRanges newerRanges = KeyRanges.None;
         for (; !tables.Runs[run].Contains(table); run++)
         {
-            hidden = hidden.Union(tables.Ranges[run].Within(table.Info.Smallest, table.Info.End));
+            newerRanges = newerRanges.Union(tables.RangeTombstones[run].Within(table.Info.Smallest, table.Info.End));
         }
 
         var rows = new TableCursor(BlockUse.Sequential);
-        MergingCursor newer = view.State.OpenNewest(level == 0 ? run : 0, view.Sequence);
+        MergingCursor newer = view.State.OpenNewestRuns(level == 0 ? run : 0, view.Sequence);
         try
         {
-            using var judge = new GarbageJudge(view, table, run, hidden, context.Keys);
-            Outputs.Ranges = table.Ranges.Where(range => OlderMayHold(tables, run, range));
+            using var classifier = new GarbageClassifier(view, table, run, newerRanges, context.Keys);
+            Outputs.RangeTombstones = table.RangeTombstones.Where(range => OverlapsOlderRun(tables, run, range));
             IEnumerable<TableFile> sources = level == 0 ? tables.Levels[0] : [table];
-            foreach (ValueFile file in sources.SelectMany(static source => source.Values)) { Outputs.AddSource(file); }
-            int range = 0;
-            newer.Seek(table.Info.Smallest);
-            judge.Begin(table.Info.Smallest);
-            for (rows.On(table).SeekFirst(); rows.IsValid; rows.Next())
+            foreach (ValueFile file in sources.SelectMany(static source => source.ReferencedValueFiles))
             {
-                Verdict verdict = judge.Judge(rows);
-                if (verdict == Verdict.Drop) { continue; }
-                CopyCovered(newer, ref range, before: rows.Key);
-                Outputs.Add(rows, isDeleted: verdict == Verdict.Delete);
+                Outputs.AddValueFile(file);
             }
 
-            CopyCovered(newer, ref range, before: table.Info.End);
+            int range = 0;
+            newer.Seek(table.Info.Smallest);
+            classifier.SeekTo(table.Info.Smallest);
+            for (rows.SetTable(table).SeekFirst(); rows.IsValid; rows.Next())
+            {
+                RecordAction action = classifier.Classify(rows);
+                if (action == RecordAction.Drop) { continue; }
+                CopyCoveredRecords(newer, ref range, before: rows.Key);
+                Outputs.Add(rows, isDeleted: action == RecordAction.WriteTombstone);
+            }
+
+            CopyCoveredRecords(newer, ref range, before: table.Info.End);
             Outputs.Finish();
         }
         catch
@@ -76,11 +82,11 @@ internal sealed class PurgeJob(
 
     internal override void ReleaseInputs() => view.Dispose();
 
-    private static bool OlderMayHold(TableSet tables, int run, KeyRange range)
+    private static bool OverlapsOlderRun(TableSet tables, int run, KeyRange range)
     {
         foreach (ImmutableArray<TableFile> older in tables.Runs.AsSpan()[(run + 1)..])
         {
-            int at = TableSet.FirstNotBefore(older, range.Lower);
+            int at = TableSet.FindFile(older, range.Lower);
             if (at < older.Length && older[at].Info.Overlaps(range.Lower, range.Upper)) { return true; }
         }
 
@@ -90,9 +96,9 @@ internal sealed class PurgeJob(
     // Level 0 is ordered by file number, so there the new table becomes the newest. It shares no key with the files
     // that were newer, but its range tombstones would now cover their records. This method copies those records into
     // the new table, where they stay visible: a range tombstone never covers records of its own file.
-    private void CopyCovered(MergingCursor newer, ref int range, ReadOnlySpan<byte> before)
+    private void CopyCoveredRecords(MergingCursor newer, ref int range, ReadOnlySpan<byte> before)
     {
-        KeyRanges ranges = Outputs.Ranges;
+        KeyRanges ranges = Outputs.RangeTombstones;
         while (range < ranges.Count && newer.IsValid && newer.Key.SequenceCompareTo(before) < 0)
         {
             if (newer.Key.SequenceCompareTo(ranges[range].Upper) >= 0) { range++; }

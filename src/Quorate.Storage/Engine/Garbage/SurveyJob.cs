@@ -11,108 +11,108 @@ namespace Quorate.Storage.Engine;
 /// <param name="view">The memtables and tables to sample. The job disposes it.</param>
 /// <param name="divisor">The threshold: at least 1/divisor of the bytes must be garbage.</param>
 /// <param name="seed">The seed for the random choice of blocks.</param>
-internal sealed class SurveyJob(EngineContext context, ReadView view, int divisor, ulong seed) : EngineJob
+internal sealed class SampleJob(EngineContext context, ReadView view, int divisor, ulong seed) : EngineJob
 {
     private const int MaxSamples = 256; // Blocks of the whole store, in the first sample.
     private const int MinSamples = 32;
     private const int TableSamples = 64; // Blocks of a table in which the first sample found garbage.
     private const int MaxTableSamples = 1024; // The limit for a table that points to many values.
-    private const int MaxVictims = 32;
+    private const int MaxTablesToPurge = 32;
     private const int NodeBytes = 40; // A memtable's overhead for each record.
 
     private readonly long _memoryBytes = view.State.MemTables.IsEmpty ? 0 : view.State.MemTables[0].Bytes;
-    private readonly List<(ulong Number, long LiveBytes)> _victims = [];
+    private readonly List<(ulong Number, long LiveBytes)> _tablesToPurge = [];
     private readonly Prng _random = new(seed);
 
     public override string Name => "survey";
 
-    public override bool IsMerge => true;
+    public override bool IsLowPriority => true;
 
     /// <summary>The numbers of the tables to purge. Those that need the least space come first.</summary>
-    public IEnumerable<ulong> Victims =>
-        _victims.OrderBy(static victim => victim.LiveBytes).Select(static victim => victim.Number);
+    public IEnumerable<ulong> TablesToPurge =>
+        _tablesToPurge.OrderBy(static entry => entry.LiveBytes).Select(static entry => entry.Number);
 
     /// <summary>True if the estimate includes the records that the memtables delete or overwrite.</summary>
-    public bool SeesMemory { get; } = !view.State.MemTables.IsEmpty;
+    public bool IncludesMemTables { get; } = !view.State.MemTables.IsEmpty;
 
     /// <summary>True if the memtable holds much garbage for the size of the store.</summary>
-    public bool FoundInMemory { get; private set; }
+    public bool HasMemTableGarbage { get; private set; }
 
     private long MinBytes => context.Options.MinGarbageBytes;
 
     public override void Run()
     {
         TableSet tables = view.State.Tables;
-        long total = tables.Bytes + tables.ValueBytes;
-        long minInMemory = Math.Max(MinBytes, (total + _memoryBytes) / divisor);
-        FoundInMemory = _memoryBytes >= minInMemory && _memoryBytes - LiveInMemory() >= minInMemory;
-        KeyRanges hidden = KeyRanges.None;
-        foreach (MemTable table in view.State.MemTables) { hidden = hidden.Union(table.ReadRanges()); }
+        long storeBytes = tables.Bytes + tables.ValueBytes;
+        long minInMemory = Math.Max(MinBytes, (storeBytes + _memoryBytes) / divisor);
+        HasMemTableGarbage = _memoryBytes >= minInMemory && _memoryBytes - LiveMemTableBytes() >= minInMemory;
+        KeyRanges newerRanges = KeyRanges.None;
+        foreach (MemTable table in view.State.MemTables) { newerRanges = newerRanges.Union(table.ReadRanges()); }
         for (int run = 0; run < tables.Runs.Length; run++)
         {
             foreach (TableFile table in tables.Runs[run])
             {
-                SurveyTable(table, run, hidden, total);
-                if (_victims.Count == MaxVictims) { return; }
+                SampleTable(table, run, newerRanges, storeBytes);
+                if (_tablesToPurge.Count == MaxTablesToPurge) { return; }
             }
 
-            hidden = hidden.Union(tables.Ranges[run]);
+            newerRanges = newerRanges.Union(tables.RangeTombstones[run]);
         }
     }
 
     internal override void ReleaseInputs() => view.Dispose();
 
-    private void SurveyTable(TableFile table, int run, KeyRanges hidden, long total)
+    private void SampleTable(TableFile table, int run, KeyRanges newerRanges, long storeBytes)
     {
-        long weight = table.Bytes + table.ValueBytes;
+        long totalBytes = table.Bytes + table.ValueBytes;
 
         // Compactions may skip a table with many records (see UntouchedFiles), so it needs a purge even if it is small.
         long minBytes = context.Options.IsSkippable(table) ? Math.Min(MinBytes, 1 + (table.Bytes / 8)) : MinBytes;
-        if (weight < minBytes) { return; }
+        if (totalBytes < minBytes) { return; }
 
         // A purge rewrites the table but not its separated values, so the table's own size is the cost. A table with
         // large values needs more garbage, because a value file is collected only when much of it is unreferenced.
-        long worthwhile = Math.Max(minBytes, Math.Max(table.Bytes, table.LevelBytes / 2) / divisor);
+        long threshold = Math.Max(minBytes, Math.Max(table.Bytes, table.CompactionBytes / 2) / divisor);
         long blockBytes = 1 + (table.Length / (long)Math.Max(1, table.Properties.DataBlocks));
-        long stride = 1 + (total / Math.Clamp(context.Options.FileBytes / blockBytes, MinSamples, MaxSamples));
-        int first = (int)Math.Min(TableSamples, (weight + _random.Between(0, stride - 1)) / stride);
-        bool isSuspect = RangesCoverEnough(table, hidden, worthwhile, weight)
-            || (first > 0 && 2 * Estimate(table, run, hidden, first).Dead >= worthwhile);
-        if (!isSuspect) { return; }
-        int samples = (int)Math.Clamp(weight / (2 * MinBytes), TableSamples, MaxTableSamples);
-        (long dead, long live) = Estimate(table, run, hidden, samples);
-        if (dead >= worthwhile) { _victims.Add((table.Info.Number, live)); }
+        long stride = 1 + (storeBytes / Math.Clamp(context.Options.FileBytes / blockBytes, MinSamples, MaxSamples));
+        int firstSamples = (int)Math.Min(TableSamples, (totalBytes + _random.Between(0, stride - 1)) / stride);
+        bool isCandidate = RangesCoverEnough(table, newerRanges, threshold, totalBytes)
+            || (firstSamples > 0 && 2 * Estimate(table, run, newerRanges, firstSamples).Dead >= threshold);
+        if (!isCandidate) { return; }
+        int samples = (int)Math.Clamp(totalBytes / (2 * MinBytes), TableSamples, MaxTableSamples);
+        (long dead, long live) = Estimate(table, run, newerRanges, samples);
+        if (dead >= threshold) { _tablesToPurge.Add((table.Info.Number, live)); }
     }
 
     // Estimates whether range tombstones cover enough of the table. It tests only the keys of the index root, which is
     // in memory, so it can find a deletion that the first sample would miss.
-    private static bool RangesCoverEnough(TableFile table, KeyRanges hidden, long worthwhile, long weight)
+    private static bool RangesCoverEnough(TableFile table, KeyRanges newerRanges, long threshold, long totalBytes)
     {
-        if (!hidden.Overlaps(table.Info.Smallest, table.Info.End)) { return false; }
-        (int all, int passing) = table.CountRootEntries(hidden.Contains);
-        return passing > 0 && 2 * weight / all * passing >= worthwhile;
+        if (!newerRanges.Overlaps(table.Info.Smallest, table.Info.End)) { return false; }
+        (int all, int covered) = table.CountRootEntries(newerRanges.Contains);
+        return covered > 0 && 2 * totalBytes / all * covered >= threshold;
     }
 
     // Classifies the records of evenly spaced blocks. Returns the garbage, values included, and the bytes that a purge
     // would write.
-    private (long Dead, long Live) Estimate(TableFile table, int run, KeyRanges hidden, int samples)
+    private (long Dead, long Live) Estimate(TableFile table, int run, KeyRanges newerRanges, int samples)
     {
-        using var judge = new GarbageJudge(view, table, run, hidden, context.Keys);
+        using var classifier = new GarbageClassifier(view, table, run, newerRanges, context.Keys);
         var cursor = new TableCursor(BlockUse.Sample);
         try
         {
             long step = Math.Max(1, table.Bytes / samples);
             long start = table.OffsetOf(table.Info.Smallest, cursor);
-            (long inTable, long inValues, long judged) = (0, 0, -1);
+            (long inTable, long inValues, long lastBlock) = (0, 0, -1);
             (long Table, long Values) dead = default;
             for (long at = _random.Between(0, step - 1); at < table.Bytes; at += step)
             {
                 cursor.SeekBlock(start + at);
                 if (!cursor.IsValid) { continue; }
-                if (cursor.BlockOffset != judged)
+                if (cursor.BlockOffset != lastBlock)
                 {
-                    judged = cursor.BlockOffset;
-                    dead = JudgeBlock(cursor, judge, step);
+                    lastBlock = cursor.BlockOffset;
+                    dead = GarbageInBlock(cursor, classifier, step);
                 }
 
                 (inTable, inValues) = (inTable + dead.Table, inValues + dead.Values);
@@ -127,23 +127,23 @@ internal sealed class SurveyJob(EngineContext context, ReadView view, int diviso
     }
 
     // Returns the garbage of one block, scaled to the bytes of the table that the block represents.
-    private static (long Table, long Values) JudgeBlock(TableCursor cursor, GarbageJudge judge, long step)
+    private static (long Table, long Values) GarbageInBlock(TableCursor cursor, GarbageClassifier classifier, long step)
     {
         (long stored, long all, long dead, long values) = (cursor.Block.StoredLength, 0, 0, 0);
-        for (judge.Begin(cursor.Key); cursor.IsValid; cursor.NextInBlock())
+        for (classifier.SeekTo(cursor.Key); cursor.IsValid; cursor.NextInBlock())
         {
             int value = cursor.IsSeparated ? 0 : cursor.Value.Length;
             all += cursor.Key.Length + value;
-            Verdict verdict = judge.Judge(cursor);
-            if (verdict == Verdict.Keep) { continue; }
-            dead += verdict == Verdict.Drop ? cursor.Key.Length + value : value;
+            RecordAction action = classifier.Classify(cursor);
+            if (action == RecordAction.Keep) { continue; }
+            dead += action == RecordAction.Drop ? cursor.Key.Length + value : value;
             values += cursor.Pointer.Length;
         }
 
         return ((long)((Int128)step * dead / all), (long)((Int128)step * values / stored));
     }
 
-    private long LiveInMemory()
+    private long LiveMemTableBytes()
     {
         ICompactionFilter? filter = context.Keys.CreateFilter(view);
         var rows = new MemTableCursor(view.State.MemTables[0], view.Sequence);

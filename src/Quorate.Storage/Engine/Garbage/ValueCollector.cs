@@ -12,43 +12,43 @@ internal sealed class ValueCollector(EngineOptions options)
 {
     private const int RoundDivisor = 8; // A round normally copies up to an eighth of the live values.
     private const int SmallDivisor = 4; // A file below a quarter of the target size is merged with others.
-    private const int MaxGatheredFiles = 16; // One compaction may copy this many times the target size.
+    private const int MaxCopiedFiles = 16; // One compaction may copy this many times the target size.
 
     // The last arguments for which Next found no work.
-    private (TableSet Tables, int Divisor, bool IsShortOfSpace)? _withoutWork;
+    private (TableSet Tables, int Divisor, bool IsShortOfSpace)? _lastWithoutWork;
     private ImmutableArray<ulong> _toErase = []; // Sorted numbers of the files that MarkForErasure has marked.
 
     /// <summary>The sorted numbers of the files of the current round.</summary>
-    public ImmutableArray<ulong> Files { get; private set; } = [];
+    public ImmutableArray<ulong> RoundFiles { get; private set; } = [];
 
     /// <summary>
     /// The numbers of the files in which a job has found corruption. No values are copied out of them.
     /// </summary>
-    public ImmutableSortedSet<ulong> Damaged { get; private set; } = [];
+    public ImmutableSortedSet<ulong> CorruptFiles { get; private set; } = [];
 
     /// <summary>
     /// Returns the sorted numbers of the files whose values a compaction copies into new, larger files. This limits the
     /// total number of value files and the number that one table points into. Both would otherwise grow with the store.
     /// </summary>
     public static ImmutableArray<ulong> FilesToCopy(
-        Compaction compaction, EngineOptions options, ImmutableSortedSet<ulong> damaged)
+        Compaction compaction, EngineOptions options, ImmutableSortedSet<ulong> corruptFiles)
     {
-        var uses = new SortedDictionary<ulong, ValueUse>();
-        foreach (ValueUse use in compaction.Inputs.SelectMany(static table => table.Properties.Values))
+        var uses = new SortedDictionary<ulong, ValueFileUsage>();
+        foreach (ValueFileUsage use in compaction.Inputs.SelectMany(static table => table.Properties.Values))
         {
-            if (damaged.Contains(use.File)) { continue; }
+            if (corruptFiles.Contains(use.File)) { continue; }
             uses[use.File] = use with { Bytes = use.Bytes + uses.GetValueOrDefault(use.File).Bytes };
         }
 
         bool isScattered =
             uses.Count > options.MaxScatteredFiles && compaction.Inputs.Any(static table => table.HasLargeValues);
         long minShare = isScattered ? compaction.Bytes / options.MaxScatteredFiles : 0;
-        var chosen = new List<ValueUse>();
+        var chosen = new List<ValueFileUsage>();
         long bytes = 0;
-        foreach (ValueUse use in uses.Values.OrderBy(static use => use.Bytes))
+        foreach (ValueFileUsage use in uses.Values.OrderBy(static use => use.Bytes))
         {
             bool isSmall = use.Length < options.FileBytes / SmallDivisor || use.Bytes < minShare;
-            if (!isSmall || bytes >= (long)MaxGatheredFiles * options.FileBytes) { continue; }
+            if (!isSmall || bytes >= (long)MaxCopiedFiles * options.FileBytes) { continue; }
             chosen.Add(use);
             bytes += use.Bytes;
         }
@@ -66,14 +66,18 @@ internal sealed class ValueCollector(EngineOptions options)
     /// <summary>Returns the table to purge next, or null. A round starts when 1/divisor of all bytes is dead.</summary>
     public (TableFile Table, int Level)? Next(TableSet tables, int divisor, bool isShortOfSpace)
     {
-        if (_withoutWork == (tables, divisor, isShortOfSpace)) { return null; }
-        if (!HoldersOf(tables, Files).Any()) { Files = Choose(tables, divisor, isShortOfSpace); }
-        _withoutWork = Files.IsEmpty ? (tables, divisor, isShortOfSpace) : null;
-        return Files.IsEmpty ? null : HoldersOf(tables, Files).First();
+        if (_lastWithoutWork == (tables, divisor, isShortOfSpace)) { return null; }
+        if (!TablesReferencing(tables, RoundFiles).Any())
+        {
+            RoundFiles = ChooseRoundFiles(tables, divisor, isShortOfSpace);
+        }
+
+        _lastWithoutWork = RoundFiles.IsEmpty ? (tables, divisor, isShortOfSpace) : null;
+        return RoundFiles.IsEmpty ? null : TablesReferencing(tables, RoundFiles).First();
     }
 
     /// <summary>Marks every file that has garbage now, however little, for <see cref="TryBeginErasure"/>.</summary>
-    public void MarkGarbage(TableSet tables) =>
+    public void MarkForErasure(TableSet tables) =>
         _toErase = [.. tables.Values.WithGarbage.Select(static entry => entry.File.Number)];
 
     /// <summary>Starts a round with some of the marked files. Returns false if none is left.</summary>
@@ -81,58 +85,69 @@ internal sealed class ValueCollector(EngineOptions options)
     {
         if (_toErase.IsEmpty) { return false; }
         var files = new List<ulong>();
-        long room = RoundBytes(tables);
+        long budget = RoundBytes(tables);
         foreach ((ValueFile file, long live) in tables.Values.WithGarbage)
         {
-            if (room <= 0 || Damaged.Contains(file.Number) || _toErase.BinarySearch(file.Number) < 0) { continue; }
+            if (budget <= 0 || CorruptFiles.Contains(file.Number) || _toErase.BinarySearch(file.Number) < 0)
+            {
+                continue;
+            }
+
             files.Add(file.Number);
-            room -= live;
+            budget -= live;
         }
 
         if (files.Count == 0) { _toErase = []; }
-        (Files, _withoutWork) = ([.. files], null);
+        (RoundFiles, _lastWithoutWork) = ([.. files], null);
         return files.Count > 0;
     }
 
     /// <summary>Ends the round, so that the next one can be smaller.</summary>
-    public void Abandon() => Files = [];
+    public void AbandonRound() => RoundFiles = [];
 
     /// <summary>Excludes a damaged file from now on. Returns false if it was already excluded.</summary>
-    public bool Avoid(ulong file)
+    public bool ExcludeCorruptFile(ulong file)
     {
-        if (Damaged.Contains(file)) { return false; }
-        (Damaged, Files, _withoutWork) = (Damaged.Add(file), [], null);
+        if (CorruptFiles.Contains(file)) { return false; }
+        (CorruptFiles, RoundFiles, _lastWithoutWork) = (CorruptFiles.Add(file), [], null);
         return true;
     }
 
     /// <summary>Makes the corrupt files eligible again, because their damaged values may be dead by now.</summary>
-    public void ForgetDamage() => (Damaged, _withoutWork) = ([], null);
+    public void RetryCorruptFiles() => (CorruptFiles, _lastWithoutWork) = ([], null);
 
     private long RoundBytes(TableSet tables) => Math.Max(2L * options.FileBytes, tables.ValueBytes / RoundDivisor);
 
     // Chooses the files of a round. It doubles the round until the freed bytes justify rewriting the tables, which may
     // hold many small rows. If disk space is low, it starts with a smaller round and stops at about the normal size.
-    private ImmutableArray<ulong> Choose(TableSet tables, int divisor, bool isShortOfSpace)
+    private ImmutableArray<ulong> ChooseRoundFiles(TableSet tables, int divisor, bool isShortOfSpace)
     {
-        long usual = RoundBytes(tables);
-        long maxLive = isShortOfSpace ? usual : Math.Max(usual, tables.ValueBytes);
-        for (long live = isShortOfSpace ? options.FileBytes / 4 : usual; live < 2 * maxLive; live *= 2)
+        long normalBytes = RoundBytes(tables);
+        long maxLive = isShortOfSpace ? normalBytes : Math.Max(normalBytes, tables.ValueBytes);
+        for (long live = isShortOfSpace ? options.FileBytes / 4 : normalBytes; live < 2 * maxLive; live *= 2)
         {
             (ImmutableArray<ulong> files, long dead) =
-                tables.Values.Sparsest(divisor, options.MinGarbageBytes, live, Damaged);
-            if (HoldersOf(tables, files).Sum(static holder => holder.Table.Bytes) / divisor <= dead) { return files; }
+                tables.Values.PickSparsest(divisor, options.MinGarbageBytes, live, CorruptFiles);
+            if (TablesReferencing(tables, files).Sum(static entry => entry.Table.Bytes) / divisor <= dead)
+            {
+                return files;
+            }
         }
 
         return [];
     }
 
-    private static IEnumerable<(TableFile Table, int Level)> HoldersOf(TableSet tables, ImmutableArray<ulong> files)
+    private static IEnumerable<(TableFile Table, int Level)> TablesReferencing(
+        TableSet tables, ImmutableArray<ulong> files)
     {
         for (int level = TableSet.Bottom; level >= 0 && !files.IsEmpty; level--)
         {
             foreach (TableFile table in tables.Levels[level])
             {
-                if (table.Values.Any(file => files.BinarySearch(file.Number) >= 0)) { yield return (table, level); }
+                if (table.ReferencedValueFiles.Any(file => files.BinarySearch(file.Number) >= 0))
+                {
+                    yield return (table, level);
+                }
             }
         }
     }

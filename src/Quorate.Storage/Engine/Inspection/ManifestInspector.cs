@@ -52,12 +52,12 @@ public static class ManifestInspector
         }
         catch (CorruptFileException damage)
         {
-            return Empty(path, damage.Offset, new(damage.Offset, damage.Defect));
+            return EmptyReport(path, damage.Offset, new(damage.Offset, damage.Defect));
         }
 
         if (ManifestFormat.CheckHeader(bytes, files.IsEncrypted, out ulong generation) is { } defect)
         {
-            return Empty(path, bytes.Length, new(0, defect));
+            return EmptyReport(path, bytes.Length, new(0, defect));
         }
 
         using IRecordCipher? cipher = files.NewCipher(RecordFile.Manifest);
@@ -65,18 +65,19 @@ public static class ManifestInspector
         var damages = new List<FileDamage>();
         var state = new ManifestState();
         bool isSealed = false;
-        for (long at = ManifestFormat.PageBytes; at < bytes.Length;)
+        for (long offset = ManifestFormat.PageBytes; offset < bytes.Length;)
         {
-            ReadOnlySpan<byte> stored = ManifestFormat.PayloadAt(bytes, generation, at);
-            ReadOnlySpan<byte> payload = ManifestFormat.Decrypt(stored, generation, at, cipher);
-            if (!payload.IsEmpty && payload[0] != ManifestFormat.SealType && Read(payload, at, damages) is { } edit)
+            ReadOnlySpan<byte> stored = ManifestFormat.PayloadAt(bytes, generation, offset);
+            ReadOnlySpan<byte> payload = ManifestFormat.Decrypt(stored, generation, offset, cipher);
+            if (!payload.IsEmpty && payload[0] != ManifestFormat.SealType
+                && ReadEdit(payload, offset, damages) is { } edit)
             {
-                edits.Add(Inspected(at, edit));
-                if (damages.Count == 0 && state.Apply(edit) is { } contradiction) { damages.Add(new(at, contradiction)); }
+                edits.Add(Describe(offset, edit));
+                if (damages.Count == 0 && state.Apply(edit) is { } contradiction) { damages.Add(new(offset, contradiction)); }
             }
 
             isSealed |= !payload.IsEmpty && payload[0] == ManifestFormat.SealType;
-            at += stored.IsEmpty ? ManifestFormat.PageBytes : ManifestFormat.PagesFor(stored.Length);
+            offset += stored.IsEmpty ? ManifestFormat.PageBytes : ManifestFormat.PaddedSize(stored.Length);
         }
 
         // The engine's own parser distinguishes damage from a torn tail.
@@ -92,23 +93,23 @@ public static class ManifestInspector
 
         return new(
             path, bytes.Length, generation, [.. edits], isSealed, torn, state.Position, state.NextFile,
-            [.. state.Tables.Select(Inspected)], [.. damages]);
+            [.. state.Tables.Select(Describe)], [.. damages]);
     }
 
-    private static ManifestEdit? Read(ReadOnlySpan<byte> payload, long at, List<FileDamage> damages)
+    private static ManifestEdit? ReadEdit(ReadOnlySpan<byte> payload, long offset, List<FileDamage> damages)
     {
         var reader = new ByteReader(payload[1..]);
         ManifestEdit? edit = ManifestEdit.TryRead(ref reader, payload[0]);
-        if (edit is null) { damages.Add(new(at, "an edit is malformed")); }
+        if (edit is null) { damages.Add(new(offset, "an edit is malformed")); }
         return edit;
     }
 
-    private static InspectedEdit Inspected(long at, ManifestEdit edit) => new(
-        at, edit.Position, [.. edit.Removed.Select(TableFormat.NameOf)], [.. edit.Added.Select(Inspected)]);
+    private static InspectedEdit Describe(long offset, ManifestEdit edit) => new(
+        offset, edit.Position, [.. edit.Removed.Select(TableFormat.NameOf)], [.. edit.Added.Select(Describe)]);
 
-    private static InspectedTable Inspected((int Level, TableInfo Table) entry) => new(
+    private static InspectedTable Describe((int Level, TableInfo Table) entry) => new(
         entry.Level, entry.Table.Name, entry.Table.Length, entry.Table.Records, entry.Table.Smallest, entry.Table.End);
 
-    private static ManifestReport Empty(string path, long length, FileDamage damage) =>
+    private static ManifestReport EmptyReport(string path, long length, FileDamage damage) =>
         new(path, length, 0, [], false, 0, default, 0, [], [damage]);
 }

@@ -15,27 +15,27 @@ public sealed record FileDamage(long Offset, string Defect);
 /// <param name="Length">Bytes in the file, without its checksum.</param>
 /// <param name="Kind">"data", "index", "filter" or "properties".</param>
 /// <param name="Records">Records in a data block, entries in an index block, 0 otherwise.</param>
-/// <param name="UnpackedLength">Bytes in memory: more than in the file if the block is compressed.</param>
-public sealed record InspectedBlock(long Offset, int Length, string Kind, int Records, int UnpackedLength);
+/// <param name="UncompressedLength">Bytes in memory: more than in the file if the block is compressed.</param>
+public sealed record InspectedBlock(long Offset, int Length, string Kind, int Records, int UncompressedLength);
 
 /// <summary>A record of a table file.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Value">The value; null for a tombstone or a value in a value file.</param>
-/// <param name="Elsewhere">The pointer to the value, if it is in a value file.</param>
-public sealed record InspectedRecord(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value, InspectedPlace? Elsewhere = null);
+/// <param name="Separated">The pointer to the value, if it is in a value file.</param>
+public sealed record InspectedRecord(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value, InspectedPointer? Separated = null);
 
 /// <summary>A pointer to a value in a value file.</summary>
 /// <param name="File">Name of the value file.</param>
 /// <param name="Offset">The offset in that file.</param>
 /// <param name="Length">Bytes of the value.</param>
-public sealed record InspectedPlace(string File, long Offset, int Length);
+public sealed record InspectedPointer(string File, long Offset, int Length);
 
 /// <summary>A table's use of one value file (a blob file).</summary>
 /// <param name="Name">The file name, relative to the engine's directory.</param>
 /// <param name="Length">The file size in bytes.</param>
 /// <param name="Values">The number of values that the table points to.</param>
 /// <param name="Bytes">The stored size of those values.</param>
-public sealed record InspectedUse(string Name, long Length, long Values, long Bytes);
+public sealed record InspectedValueFileUse(string Name, long Length, long Values, long Bytes);
 
 /// <summary>A deleted range.</summary>
 /// <param name="Lower">The inclusive lower bound.</param>
@@ -52,13 +52,13 @@ public sealed record InspectedRange(ReadOnlyMemory<byte> Lower, ReadOnlyMemory<b
 /// <param name="ValueBytes">Bytes of all values, including those in value files.</param>
 /// <param name="Smallest">First key.</param>
 /// <param name="Largest">Last key.</param>
-/// <param name="Deleted">The range tombstones, which hide the records of older files.</param>
-/// <param name="Elsewhere">The value files that it points into.</param>
+/// <param name="RangeTombstones">The range tombstones, which hide the records of older files.</param>
+/// <param name="Separated">The value files that it points into.</param>
 /// <param name="Blocks">All readable blocks. An index block follows its children.</param>
 /// <param name="Damage">The defects. It is empty if the file is intact.</param>
 public sealed record TableReport(
     string Path, long Length, ulong Number, ulong Records, ulong Tombstones, ulong KeyBytes, ulong ValueBytes,
-    ReadOnlyMemory<byte> Smallest, ReadOnlyMemory<byte> Largest, ImmutableArray<InspectedRange> Deleted, ImmutableArray<InspectedUse> Elsewhere,
+    ReadOnlyMemory<byte> Smallest, ReadOnlyMemory<byte> Largest, ImmutableArray<InspectedRange> RangeTombstones, ImmutableArray<InspectedValueFileUse> Separated,
     ImmutableArray<InspectedBlock> Blocks, ImmutableArray<FileDamage> Damage);
 
 /// <summary>Reads a table file for display, without opening its engine. It reports damage and continues.</summary>
@@ -72,17 +72,17 @@ public static class TableInspector
     public static TableReport Inspect(IFileSystem files, string path, Action<InspectedRecord>? onRecord = null)
     {
         using IFile file = files.Open(path, OpenMode.Read);
-        return new Walk(file, onRecord).Report();
+        return new TableWalker(file, onRecord).Report();
     }
 
     // Returns the number in a file name, or null if it is not the name of a table or value file.
     internal static ulong? NumberOf(string path)
     {
         string name = path[(path.LastIndexOf('/') + 1)..];
-        return EngineFiles.IsOurs(name) ? ulong.Parse(name.AsSpan(0, 16), NumberStyles.HexNumber, CultureInfo.InvariantCulture) : null;
+        return EngineFiles.IsDataFileName(name) ? ulong.Parse(name.AsSpan(0, 16), NumberStyles.HexNumber, CultureInfo.InvariantCulture) : null;
     }
 
-    private sealed class Walk(IFile file, Action<InspectedRecord>? onRecord)
+    private sealed class TableWalker(IFile file, Action<InspectedRecord>? onRecord)
     {
         private readonly List<InspectedBlock> _blocks = [];
         private readonly List<FileDamage> _damage = [];
@@ -94,27 +94,27 @@ public static class TableInspector
 
         public TableReport Report()
         {
-            if (Footer() is { } footer)
+            if (ReadFooter() is { } footer)
             {
-                if (footer.Index.Length > 0) { Index(footer.Index, footer.IndexDepth); }
-                Read(footer.Filter, "filter", 0)?.Release();
-                Properties(footer.Properties);
-                Compare(footer);
+                if (footer.Index.Length > 0) { VisitBlock(footer.Index, footer.IndexDepth); }
+                ReadBlock(footer.Filter, "filter", 0)?.Release();
+                ReadProperties(footer.Properties);
+                CheckRecordCount(footer);
             }
 
-            TableProperties stated = _properties ?? new(0, 0, 0, 0, 0, [], [], KeyRanges.None);
+            TableProperties properties = _properties ?? new(0, 0, 0, 0, 0, [], [], KeyRanges.None);
             return new(
-                file.Path, _length, _number, stated.Records, stated.Tombstones, stated.KeyBytes, stated.ValueBytes, stated.Smallest,
-                stated.Largest, [.. RangesOf(stated)], [.. stated.Values.Select(static use => new InspectedUse(ValueFormat.NameOf(use.File), use.Length, use.Values, use.Bytes))],
+                file.Path, _length, _number, properties.Records, properties.Tombstones, properties.KeyBytes, properties.ValueBytes, properties.Smallest,
+                properties.Largest, [.. RangesOf(properties)], [.. properties.Values.Select(static use => new InspectedValueFileUse(ValueFormat.NameOf(use.File), use.Length, use.Values, use.Bytes))],
                 [.. _blocks], [.. _damage]);
         }
 
-        private static IEnumerable<InspectedRange> RangesOf(TableProperties stated)
+        private static IEnumerable<InspectedRange> RangesOf(TableProperties properties)
         {
-            for (int i = 0; i < stated.Ranges.Count; i++) { yield return new(stated.Ranges[i].Lower, stated.Ranges[i].Upper); }
+            for (int i = 0; i < properties.Ranges.Count; i++) { yield return new(properties.Ranges[i].Lower, properties.Ranges[i].Upper); }
         }
 
-        private TableFooter? Footer()
+        private TableFooter? ReadFooter()
         {
             byte[] end = new byte[TableFooter.Bytes];
             if (_length < end.Length)
@@ -123,15 +123,15 @@ public static class TableInspector
                 return null;
             }
 
-            if (Fill(_length - end.Length, end) is { } unreadable)
+            if (ReadExactly(_length - end.Length, end) is { } unreadable)
             {
                 AddDamage(_length - end.Length, $"the footer {unreadable}");
                 return null;
             }
 
             // No manifest is available here, so the number comes from the file name, or else from the footer itself.
-            ulong inside = BinaryPrimitives.ReadUInt64LittleEndian(end.AsSpan(40));
-            _number = NumberOf(file.Path) ?? inside;
+            ulong footerNumber = BinaryPrimitives.ReadUInt64LittleEndian(end.AsSpan(40));
+            _number = NumberOf(file.Path) ?? footerNumber;
             string? defect = TableFooter.TryRead(end, _number, _length, out TableFooter footer);
             _version = footer.Version;
             if (defect is null) { return footer; }
@@ -139,11 +139,11 @@ public static class TableInspector
             return null;
         }
 
-        private void Index(BlockHandle handle, int depth)
+        private void VisitBlock(BlockHandle handle, int depth)
         {
-            if (Read(handle, depth > 0 ? "index" : "data", depth) is not { } block) { return; }
+            if (ReadBlock(handle, depth > 0 ? "index" : "data", depth) is not { } block) { return; }
             int records = 0;
-            int plain = block.Length;
+            int uncompressedLength = block.Length;
             var cursor = new BlockCursor();
             try
             {
@@ -151,8 +151,8 @@ public static class TableInspector
                 for (cursor.SeekFirst(); cursor.IsValid; cursor.Next())
                 {
                     records++;
-                    if (depth == 0) { Record(cursor, handle.Offset); }
-                    else if (BlockHandle.TryRead(cursor.Value, _length - TableFooter.Bytes, out BlockHandle below)) { Index(below, depth - 1); }
+                    if (depth == 0) { VisitRecord(cursor, handle.Offset); }
+                    else if (BlockHandle.TryRead(cursor.Value, _length - TableFooter.Bytes, out BlockHandle child)) { VisitBlock(child, depth - 1); }
                     else { AddDamage(handle.Offset, $"entry {records} points outside of the file"); }
                 }
             }
@@ -165,10 +165,10 @@ public static class TableInspector
                 cursor.Clear();
             }
 
-            _blocks.Add(new(handle.Offset, handle.Length, depth > 0 ? "index" : "data", records, plain));
+            _blocks.Add(new(handle.Offset, handle.Length, depth > 0 ? "index" : "data", records, uncompressedLength));
         }
 
-        private void Record(BlockCursor cursor, long offset)
+        private void VisitRecord(BlockCursor cursor, long offset)
         {
             if (_lastKey is not null && cursor.Key.SequenceCompareTo(_lastKey) <= 0) { AddDamage(offset, "a record is out of order"); }
             _lastKey = cursor.Key.ToArray();
@@ -180,9 +180,9 @@ public static class TableInspector
             else { onRecord?.Invoke(new(_lastKey, null, new(ValueFormat.NameOf(pointer.File), pointer.Offset, pointer.Length))); }
         }
 
-        private void Properties(BlockHandle handle)
+        private void ReadProperties(BlockHandle handle)
         {
-            if (Read(handle, "properties", 0) is not { } block) { return; }
+            if (ReadBlock(handle, "properties", 0) is not { } block) { return; }
             _properties = TableProperties.TryRead(block.Span, _version);
             block.Release();
             if (_properties is null) { AddDamage(handle.Offset, "the properties are malformed"); }
@@ -190,12 +190,12 @@ public static class TableInspector
 
         // Returns a verified block, or null if it is damaged. It adds filter and properties blocks to the report;
         // VisitBlock adds the others, once it has counted their records.
-        private Block? Read(BlockHandle handle, string kind, int depth)
+        private Block? ReadBlock(BlockHandle handle, string kind, int depth)
         {
-            int bytes = StoredBlock.BytesOf(_version, handle.Length);
+            int bytes = StoredBlock.SizeOnDisk(_version, handle.Length);
             var block = new Block(bytes);
-            string? defect = Fill(handle.Offset, block.Span)
-                ?? StoredBlock.Open(ref block, _number, handle, _version, pool: null);
+            string? defect = ReadExactly(handle.Offset, block.Span)
+                ?? StoredBlock.VerifyAndDecode(ref block, _number, handle, _version, pool: null);
             if (defect is not null)
             {
                 AddDamage(handle.Offset, $"a block of {kind} {defect}{(depth > 0 ? "; what it points to is not read" : "")}");
@@ -208,19 +208,19 @@ public static class TableInspector
         }
 
         // Returns why the bytes cannot be read, or null on success.
-        private string? Fill(long offset, Span<byte> bytes)
+        private string? ReadExactly(long offset, Span<byte> bytes)
         {
             try { return file.Read(offset, bytes) == bytes.Length ? null : "is cut short"; }
             catch (CorruptFileException damage) { return $"cannot be decrypted ({damage.Defect})"; }
         }
 
-        private void Compare(TableFooter footer)
+        private void CheckRecordCount(TableFooter footer)
         {
             long records = _blocks.Where(block => block.Kind == "data").Sum(block => (long)block.Records);
-            if (_damage.Count == 0 && _properties is { } stated && (long)stated.Records != records)
+            if (_damage.Count == 0 && _properties is { } properties && (long)properties.Records != records)
             {
                 AddDamage(
-                    footer.Properties.Offset, $"the properties say {stated.Records} records, {records} are there");
+                    footer.Properties.Offset, $"the properties say {properties.Records} records, {records} are there");
             }
         }
 

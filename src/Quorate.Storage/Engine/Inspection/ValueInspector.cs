@@ -19,7 +19,7 @@ public sealed record ValueFileReport(string Path, long Length, ulong Number, lon
 public static class ValueInspector
 {
     /// <summary>True if the name is that of a value file.</summary>
-    public static bool IsName(string name) => ValueFormat.IsName(name);
+    public static bool IsValueFileName(string name) => ValueFormat.IsName(name);
 
     /// <summary>Reads the whole file.</summary>
     /// <exception cref="DiskException">An I/O operation failed. Damage is reported in the result instead.</exception>
@@ -45,9 +45,12 @@ public static class ValueInspector
         int count = file.Read(0, header);
         ulong number = TableInspector.NumberOf(path) ?? BinaryPrimitives.ReadUInt64LittleEndian(header.AsSpan(12));
         var damage = new List<FileDamage>();
-        if (ValueFormat.CheckHeader(header.AsSpan(0, count), number) is { } wrong) { damage.Add(new(0, wrong)); }
+        if (ValueFormat.CheckHeader(header.AsSpan(0, count), number) is { } headerDefect)
+        {
+            damage.Add(new(0, headerDefect));
+        }
 
-        long? end = ValueFormat.HasHashes(header) ? ValueHashes.ReadStart(file, number) : length;
+        long? end = ValueFormat.HasHashes(header) ? ValueHashes.ReadHashesOffset(file, number) : length;
         var scan = new ValueScan(file, number, length, ValueFormat.HeaderBytes);
         (long values, long bytes) = (0, 0);
         while (!scan.IsAtEnd)

@@ -34,7 +34,7 @@ public abstract class EngineCheckpoint : IDisposable
     /// </param>
     /// <remarks>
     /// A shard split calls this once for each half. The halves share the files that have keys of both until compactions
-    /// rewrite them, at the latest after <see cref="StorageEngine.RequestReclaim"/>. Keys with the same Bloom filter
+    /// rewrite them, at the latest after <see cref="StorageEngine.RequestFullCompaction"/>. Keys with the same Bloom filter
     /// prefix must be in the same half.
     /// </remarks>
     /// <exception cref="DiskException">An I/O operation failed. The new directory is unusable.</exception>
@@ -50,7 +50,7 @@ internal sealed class Checkpoint : EngineCheckpoint
     private const int CopyBytes = 1024 * 1024; // The size of the copy buffer.
 
     private readonly EngineContext _context;
-    private readonly ManifestEdit _whole;
+    private readonly ManifestEdit _snapshotEdit;
     private readonly byte[] _manifest;
     private TableSet? _tables;
 
@@ -61,11 +61,11 @@ internal sealed class Checkpoint : EngineCheckpoint
         _tables = tables;
         Position = position;
         Files = [.. tables.Levels.SelectMany(static level => level).Concat<EngineFile>(tables.Values.Files).Select(static file => (file.Name, file.Length))];
-        _whole = ManifestJob.WholeEdit(tables, nextFile, position);
+        _snapshotEdit = ManifestJob.SnapshotEdit(tables, nextFile, position);
         var buffer = new ByteWriter();
 
         // Unencrypted, because the receiver has other encryption keys.
-        ManifestWriter.WriteWhole(buffer, generation: 1, _whole, cipher: null);
+        ManifestWriter.EncodeSnapshot(buffer, generation: 1, _snapshotEdit, cipher: null);
         _manifest = buffer.ToArray();
     }
 
@@ -84,10 +84,10 @@ internal sealed class Checkpoint : EngineCheckpoint
         {
             foreach (TableFile table in _tables.Levels[level])
             {
-                if (table.Info.Within(lower, upper) is not { } seen) { continue; }
-                tables.Add((level, seen));
+                if (table.Info.ClipTo(lower, upper) is not { } clipped) { continue; }
+                tables.Add((level, clipped));
                 names.Add(table.Name);
-                names.UnionWith(table.Values.Select(static file => file.Name));
+                names.UnionWith(table.ReferencedValueFiles.Select(static file => file.Name));
             }
         }
 
@@ -96,14 +96,14 @@ internal sealed class Checkpoint : EngineCheckpoint
 
         // The files must be durable before a manifest names them.
         _context.Files.SyncDirectory(directory);
-        ManifestWriter.WriteFirst(_context.Files, directory, generation: 0, _whole with { Added = tables, Position = at ?? Position });
+        ManifestWriter.WriteInitial(_context.Files, directory, generation: 0, _snapshotEdit with { Added = tables, Position = at ?? Position });
     }
 
     public override void Dispose()
     {
-        TableSet? held = _tables;
+        TableSet? tables = _tables;
         _tables = null;
-        held?.Release();
+        tables?.Release();
     }
 
     private void LinkOrCopy(string from, string to)
@@ -112,7 +112,7 @@ internal sealed class Checkpoint : EngineCheckpoint
         {
             _context.Files.HardLink(from, to);
         }
-        catch (DiskException refusal) when (refusal.Fault == DiskFault.CannotLink)
+        catch (DiskException error) when (error.Fault == DiskFault.CannotLink)
         {
             Copy(from, to);
         }

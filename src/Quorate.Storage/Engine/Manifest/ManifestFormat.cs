@@ -15,11 +15,11 @@ internal sealed record ManifestEdit(
 {
     // True if a table's upper bound is not a key followed by a zero byte, and so cannot be stored as the last key. Such
     // an edit needs the record type EditWithEndsType.
-    public bool HasEnds => Added.Any(static added => added.Table.End[^1] != 0);
+    public bool HasExplicitEnds => Added.Any(static added => added.Table.End[^1] != 0);
 
     public void Write(ByteWriter writer)
     {
-        bool hasEnds = HasEnds;
+        bool explicitEnds = HasExplicitEnds;
         writer.VarUInt(NextFile);
         writer.Bool(Position is not null);
         if (Position is { } position)
@@ -38,13 +38,13 @@ internal sealed record ManifestEdit(
             writer.VarUInt((ulong)table.Length);
             writer.VarUInt(table.Records);
             writer.Bytes(table.Smallest);
-            writer.Bytes(hasEnds ? table.End : table.End.AsSpan(0, table.End.Length - 1));
+            writer.Bytes(explicitEnds ? table.End : table.End.AsSpan(0, table.End.Length - 1));
         }
     }
 
     public static ManifestEdit? TryRead(ref ByteReader reader, byte type)
     {
-        if (type is not (ManifestFormat.EditType or ManifestFormat.EndsType)) { return null; }
+        if (type is not (ManifestFormat.EditType or ManifestFormat.EditWithEndsType)) { return null; }
         ulong nextFile = reader.VarUInt();
         LogPosition? position = reader.Bool() ? new(new(reader.VarUInt()), new(reader.VarUInt())) : null;
         ulong[] removed = new ulong[reader.Count(reader.Remaining)];
@@ -57,7 +57,7 @@ internal sealed record ManifestEdit(
             ulong length = reader.VarUInt();
             ulong records = reader.VarUInt();
             byte[] smallest = reader.Bytes().ToArray();
-            byte[] end = type == ManifestFormat.EndsType ? reader.Bytes().ToArray() : [.. reader.Bytes(), 0];
+            byte[] end = type == ManifestFormat.EditWithEndsType ? reader.Bytes().ToArray() : [.. reader.Bytes(), 0];
             if (level >= TableSet.LevelCount || length > long.MaxValue || end.Length == 0) { return null; }
             added[i] = (level, new TableInfo(number, (long)length, records, smallest, end));
         }
@@ -87,7 +87,7 @@ internal static class ManifestFormat
     public const int RecordHeaderBytes = 8;
     public const byte EditType = 1;
     public const byte SealType = 2;
-    public const byte EndsType = 3; // An edit with each file's exclusive upper bound instead of its last key.
+    public const byte EditWithEndsType = 3; // An edit with each file's exclusive upper bound instead of its last key.
 
     public static void WriteHeader(ByteWriter writer, ulong generation, bool isEncrypted)
     {
@@ -105,13 +105,14 @@ internal static class ManifestFormat
     {
         int start = writer.Length;
         writer.Reserve(RecordHeaderBytes);
-        writer.U8(edit is null ? SealType : edit.HasEnds ? EndsType : EditType);
+        writer.U8(edit is null ? SealType : edit.HasExplicitEnds ? EditWithEndsType : EditType);
         edit?.Write(writer);
         if (cipher is not null)
         {
             byte[] plain = ByteArrays.Copy(writer.Written[(start + RecordHeaderBytes)..]);
             writer.Truncate(start + RecordHeaderBytes);
-            cipher.Encrypt(plain, ContextOf(generation, offset), writer.Reserve(IRecordCipher.Overhead + plain.Length));
+            cipher.Encrypt(
+                plain, AssociatedData(generation, offset), writer.Reserve(IRecordCipher.Overhead + plain.Length));
         }
 
         int length = writer.Length - start - RecordHeaderBytes;
@@ -157,12 +158,12 @@ internal static class ManifestFormat
         if (cipher is null) { return stored; }
         if (stored.Length <= IRecordCipher.Overhead) { return default; }
         byte[] plain = ByteArrays.Allocate(stored.Length - IRecordCipher.Overhead);
-        return cipher.TryDecrypt(stored, ContextOf(generation, offset), plain) ? plain : [];
+        return cipher.TryDecrypt(stored, AssociatedData(generation, offset), plain) ? plain : [];
     }
 
-    public static long PagesFor(int payload) => ((long)payload + RecordHeaderBytes + PageBytes - 1) / PageBytes * PageBytes;
+    public static long PaddedSize(int payload) => ((long)payload + RecordHeaderBytes + PageBytes - 1) / PageBytes * PageBytes;
 
-    private static byte[] ContextOf(ulong generation, long offset)
+    private static byte[] AssociatedData(ulong generation, long offset)
     {
         byte[] context = new byte[16];
         BinaryPrimitives.WriteUInt64LittleEndian(context, generation);
@@ -181,7 +182,7 @@ internal static class ManifestFormat
 
     private static void Pad(ByteWriter writer, int start)
     {
-        int over = (writer.Length - start) % PageBytes;
-        if (over > 0) { writer.Reserve(PageBytes - over).Clear(); }
+        int remainder = (writer.Length - start) % PageBytes;
+        if (remainder > 0) { writer.Reserve(PageBytes - remainder).Clear(); }
     }
 }

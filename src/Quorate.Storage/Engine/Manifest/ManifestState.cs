@@ -113,7 +113,7 @@ internal sealed record ManifestContent(ManifestState State, ulong Generation, lo
 
         var state = new ManifestState();
         long end = ManifestFormat.PageBytes;
-        long last = end;
+        long lastEditOffset = end;
         bool wasSealed = false;
         while (end < file.Length)
         {
@@ -133,13 +133,13 @@ internal sealed record ManifestContent(ManifestState State, ulong Generation, lo
             ManifestEdit? edit = ManifestEdit.TryRead(ref reader, payload[0]);
             if (edit is null) { throw new CorruptFileException(path, end, "an edit is malformed"); }
             if (state.Apply(edit) is { } contradiction) { throw new CorruptFileException(path, end, contradiction); }
-            last = end;
-            end += ManifestFormat.PagesFor(stored.Length);
+            lastEditOffset = end;
+            end += ManifestFormat.PaddedSize(stored.Length);
         }
 
         // A manifest is renamed into place only after its first edit is durable, so that edit cannot be torn.
         if (end == ManifestFormat.PageBytes) { throw new CorruptFileException(path, end, "the first edit does not read back as written"); }
-        if (state.CheckLevels() is { } overlap) { throw new CorruptFileException(path, last, overlap); }
+        if (state.CheckLevels() is { } overlap) { throw new CorruptFileException(path, lastEditOffset, overlap); }
 
         // An edit is written only after its predecessors are durable, so a valid record after a defect proves
         // corruption. The remains of an edit that did not fit on a full disk may follow a seal, but they are never a

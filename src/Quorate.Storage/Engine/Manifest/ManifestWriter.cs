@@ -6,15 +6,15 @@ namespace Quorate.Storage.Engine;
 /// Appends edits to the manifest, or rewrites it as a single edit. One job at a time uses the writer. It closes the
 /// file between edits, because they are rare and a node may have thousands of engines.
 /// </summary>
-internal sealed class ManifestWriter(IFileSystem files, string directory, int replaceAtBytes)
+internal sealed class ManifestWriter(IFileSystem files, string directory, int rewriteAtBytes)
 {
     private readonly ByteWriter _buffer = new();
     private ulong _generation;
     private long _end; // The offset for the next edit, a multiple of the page size. All before it is durable.
-    private bool _mustReplace = true; // False only while the file is known to hold every edit so far.
+    private bool _mustRewrite = true; // False only while the file is known to hold every edit so far.
 
     // The size after the last open or rewrite. A rewrite for size waits until the file is twice as large.
-    private long _firstEnd;
+    private long _initialSize;
 
     public long Bytes => _end;
 
@@ -22,81 +22,81 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
 
     // Resumes appending to an existing manifest that has no torn tail. It syncs the manifest first, because a killed
     // process may have left it only in the page cache.
-    public void Continue(ManifestContent content)
+    public void Resume(ManifestContent content)
     {
         using (IFile file = files.Open(FinalPath, OpenMode.ReadWrite)) { file.Sync(); }
         files.SyncDirectory(directory);
         _generation = content.Generation;
         _end = content.End;
-        _firstEnd = content.End;
-        _mustReplace = false;
+        _initialSize = content.End;
+        _mustRewrite = false;
     }
 
     // Sets the generation that the next manifest must exceed, so that it cannot be mistaken for an older one.
-    public void ReplaceLater(ulong generation) => _generation = generation;
+    public void SetBaseGeneration(ulong generation) => _generation = generation;
 
     /// <summary>Makes an edit durable.</summary>
     /// <param name="edit">The change.</param>
-    /// <param name="whole">Returns the whole state, including this change, in case the manifest is rewritten.</param>
-    public void Append(ManifestEdit edit, Func<ManifestEdit> whole)
+    /// <param name="snapshot">Returns the whole state, including this change, in case the manifest is rewritten.</param>
+    public void Append(ManifestEdit edit, Func<ManifestEdit> snapshot)
     {
-        if (_mustReplace || (_end >= replaceAtBytes && _end >= 2 * _firstEnd))
+        if (_mustRewrite || (_end >= rewriteAtBytes && _end >= 2 * _initialSize))
         {
-            Replace(whole());
+            Rewrite(snapshot());
             return;
         }
 
         using IFile file = EngineFiles.OpenExisting(files, FinalPath, OpenMode.ReadWrite);
 
         // After a failure the file's content is unknown, so the next edit must rewrite it.
-        _mustReplace = true;
+        _mustRewrite = true;
         Encode(edit);
         file.Write(_end, _buffer.Written);
         file.Sync();
         _end += _buffer.Length;
         WriteSeal(file);
-        _mustReplace = false;
+        _mustRewrite = false;
     }
 
     // Records that an edit was applied in memory only, so the next Append must rewrite the whole manifest.
-    public void Skip() => _mustReplace = true;
+    public void RequireRewrite() => _mustRewrite = true;
 
     // Frees the buffer. No job may be using the writer.
-    public void Rest() => _buffer.Clear(maxKept: 256);
+    public void TrimBuffer() => _buffer.Clear(maxRetainedBytes: 256);
 
     // Writes the first manifest of a directory whose files are already durable.
-    public static void WriteFirst(IFileSystem files, string directory, ulong generation, ManifestEdit whole)
+    public static void WriteInitial(IFileSystem files, string directory, ulong generation, ManifestEdit snapshot)
     {
-        var writer = new ManifestWriter(files, directory, replaceAtBytes: int.MaxValue);
-        writer.ReplaceLater(generation);
-        writer.Append(whole, () => whole);
+        var writer = new ManifestWriter(files, directory, rewriteAtBytes: int.MaxValue);
+        writer.SetBaseGeneration(generation);
+        writer.Append(snapshot, () => snapshot);
     }
 
     // Encodes a complete manifest with one edit. Checkpoints use this form too.
-    public static void WriteWhole(ByteWriter buffer, ulong generation, ManifestEdit whole, IRecordCipher? cipher)
+    public static void EncodeSnapshot(ByteWriter buffer, ulong generation, ManifestEdit snapshot, IRecordCipher? cipher)
     {
         ManifestFormat.WriteHeader(buffer, generation, isEncrypted: cipher is not null);
-        ManifestFormat.WriteRecord(buffer, generation, buffer.Length, whole, cipher);
+        ManifestFormat.WriteRecord(buffer, generation, buffer.Length, snapshot, cipher);
     }
 
-    private void Replace(ManifestEdit whole)
+    private void Rewrite(ManifestEdit snapshot)
     {
-        _mustReplace = true;
+        _mustRewrite = true;
         string path = EngineFiles.PathOf(directory, EngineFiles.NewManifest);
         if (files.Exists(path)) { files.Delete(path); }
         _generation++;
         _buffer.Clear();
         using IRecordCipher? cipher = files.NewCipher(RecordFile.Manifest);
-        WriteWhole(_buffer, _generation, whole, cipher);
+        EncodeSnapshot(_buffer, _generation, snapshot, cipher);
         using IFile file = files.Open(path, OpenMode.Create);
         file.Write(0, _buffer.Written);
         file.Sync();
         files.Rename(path, FinalPath);
         files.SyncDirectory(directory);
         _end = _buffer.Length;
-        _firstEnd = _end;
+        _initialSize = _end;
         WriteSeal(file);
-        _mustReplace = false;
+        _mustRewrite = false;
     }
 
     // A seal is an empty record that marks the preceding edit as durable. It is not synced, and the next edit

@@ -21,7 +21,7 @@ internal sealed unsafe class MemIndex
 {
     // A slot of a page has a node, a child page (except in a leaf), and an abbreviated key.
     private const int Slots = 32;
-    private const int LineBytes = 64;
+    private const int CacheLineBytes = 64;
 
     private readonly MemTable _table;
     private nint _root;
@@ -47,10 +47,10 @@ internal sealed unsafe class MemIndex
     public byte* Find(ReadOnlySpan<byte> key, ulong sequence)
     {
         int reads = 0;
-        for (var page = (Page*)Published.Read(ref _root); ;)
+        for (var page = (Page*)VolatileAccess.Read(ref _root); ;)
         {
             int slot = Search(page, key, sequence, ref reads);
-            if (page->Level == 0) { return Published.Read(Nodes(page) + slot); }
+            if (page->Level == 0) { return VolatileAccess.Read(Nodes(page) + slot); }
             page = Child(page, slot);
         }
     }
@@ -58,9 +58,9 @@ internal sealed unsafe class MemIndex
     /// <summary>Returns the last node. Thread-safe, but a concurrent write can make the result wrong.</summary>
     public byte* FindLast()
     {
-        var page = (Page*)Published.Read(ref _root);
-        while (page->Level > 0) { page = Child(page, Published.Read(&page->Count) - 1); }
-        return Published.Read(Nodes(page) + Published.Read(&page->Count) - 1);
+        var page = (Page*)VolatileAccess.Read(ref _root);
+        while (page->Level > 0) { page = Child(page, VolatileAccess.Read(&page->Count) - 1); }
+        return VolatileAccess.Read(Nodes(page) + VolatileAccess.Read(&page->Count) - 1);
     }
 
     /// <summary>Links a group of initialized nodes into the list and adds them to the tree, oldest first.</summary>
@@ -72,7 +72,7 @@ internal sealed unsafe class MemIndex
     {
         if (nodes.Length == 1)
         {
-            AddAlone((byte*)nodes[0]);
+            AddSingle((byte*)nodes[0]);
             return;
         }
 
@@ -82,11 +82,11 @@ internal sealed unsafe class MemIndex
         for (int i = 0; i < nodes.Length; i++)
         {
             byte* node = (byte*)nodes[i];
-            Page* leaf = targets[i].Reached;
+            Page* leaf = targets[i].CurrentPage;
             if (targets[i].HasFullParent || _hasFilledParent || leaf->Count == Slots
                 || leaf->Splits != targets[i].Splits)
             {
-                AddAlone(node);
+                AddSingle(node);
                 continue;
             }
 
@@ -104,44 +104,44 @@ internal sealed unsafe class MemIndex
     {
         Descents++;
         var root = (Page*)_root;
-        for (int i = 0; i < targets.Length; i++) { targets[i] = new Target { Reached = root }; }
+        for (int i = 0; i < targets.Length; i++) { targets[i] = new Target { CurrentPage = root }; }
         int reads = 0;
         for (int level = root->Level; level > 0; level--)
         {
             for (int i = 0; i < targets.Length; i++)
             {
-                Page* page = targets[i].Reached;
+                Page* page = targets[i].CurrentPage;
                 int slot = Search(page, MemTable.Key((byte*)nodes[i]), ulong.MaxValue, ref reads);
                 targets[i].HasFullParent |= page->Count == Slots;
                 targets[i].Bound = BoundOf(page, slot, targets[i].Bound);
-                targets[i].Reached = (Page*)Children(page)[slot];
+                targets[i].CurrentPage = (Page*)Children(page)[slot];
             }
 
             // A prefetch stalls on a TLB miss, so the prefetches are issued in a tight loop where those misses overlap.
-            for (int i = 0; i < targets.Length; i++) { Prefetch((byte*)targets[i].Reached, BytesOf(level - 1)); }
+            for (int i = 0; i < targets.Length; i++) { Prefetch((byte*)targets[i].CurrentPage, PageBytes(level - 1)); }
         }
 
         for (int i = 0; i < targets.Length; i++)
         {
-            Page* leaf = targets[i].Reached;
-            ulong head = HeadOf(MemTable.Key((byte*)nodes[i]), leaf->PrefixLength);
-            int slot = LastBelow(leaf, head);
-            bool hasTie = slot + 1 < leaf->Count && Heads(leaf)[slot + 1] == head;
+            Page* leaf = targets[i].CurrentPage;
+            ulong abbrev = AbbrevOf(MemTable.Key((byte*)nodes[i]), leaf->PrefixLength);
+            int slot = LastSlotBelow(leaf, abbrev);
+            bool hasTie = slot + 1 < leaf->Count && Abbrevs(leaf)[slot + 1] == abbrev;
             targets[i].Splits = leaf->Splits;
-            targets[i].Before = (byte*)Nodes(leaf)[slot];
-            if (hasTie) { targets[i].Tie = (byte*)Nodes(leaf)[slot + 1]; }
+            targets[i].Predecessor = (byte*)Nodes(leaf)[slot];
+            if (hasTie) { targets[i].TiedNode = (byte*)Nodes(leaf)[slot + 1]; }
         }
 
         for (int i = 0; i < targets.Length; i++)
         {
-            Prefetch(targets[i].Before, LineBytes);
-            if (targets[i].Tie != null) { Prefetch(targets[i].Tie, 2 * LineBytes); }
+            Prefetch(targets[i].Predecessor, CacheLineBytes);
+            if (targets[i].TiedNode != null) { Prefetch(targets[i].TiedNode, 2 * CacheLineBytes); }
         }
 
         return reads;
     }
 
-    private void AddAlone(byte* node)
+    private void AddSingle(byte* node)
     {
         Descents++;
         ReadOnlySpan<byte> key = MemTable.Key(node);
@@ -149,7 +149,7 @@ internal sealed unsafe class MemIndex
         if (page->Count == Slots)
         {
             page = NewRoot(page->Level + 1, (byte*)Nodes(page)[0], page);
-            Published.Write(ref _root, (byte*)page);
+            VolatileAccess.Write(ref _root, (byte*)page);
         }
 
         // Full pages are split on the way down, so a parent always has room.
@@ -185,7 +185,7 @@ internal sealed unsafe class MemIndex
         slot + 1 < page->Count ? (byte*)Nodes(page)[slot + 1] : bound;
 
     // Returns the last slot with a smaller abbreviated key, or else the first slot. It reads no node.
-    private static int LastBelow(Page* page, ulong head)
+    private static int LastSlotBelow(Page* page, ulong abbrev)
     {
         unchecked
         {
@@ -193,7 +193,7 @@ internal sealed unsafe class MemIndex
             for (int step = Slots / 2; step > 0; step >>= 1)
             {
                 int probe = Math.Min(slot + step, page->Count - 1);
-                slot += (probe - slot) & -(Heads(page)[probe] < head ? 1 : 0);
+                slot += (probe - slot) & -(Abbrevs(page)[probe] < abbrev ? 1 : 0);
             }
 
             return slot;
@@ -205,17 +205,17 @@ internal sealed unsafe class MemIndex
     {
         unchecked
         {
-            ulong head = HeadOf(key, page->PrefixLength);
-            ulong* heads = Heads(page);
-            (int low, int high) = (0, Published.Read(&page->Count));
+            ulong abbrev = AbbrevOf(key, page->PrefixLength);
+            ulong* abbrevs = Abbrevs(page);
+            (int low, int high) = (0, VolatileAccess.Read(&page->Count));
             while (high - low > 1)
             {
                 int middle = (low + high) >> 1;
-                bool isBefore = heads[middle] < head;
-                if (heads[middle] == head)
+                bool isBefore = abbrevs[middle] < abbrev;
+                if (abbrevs[middle] == abbrev)
                 {
                     reads++;
-                    isBefore = MemTable.IsBefore(Published.Read(Nodes(page) + middle), key, sequence);
+                    isBefore = MemTable.IsBefore(VolatileAccess.Read(Nodes(page) + middle), key, sequence);
                 }
 
                 // The outcome is random, so arithmetic is faster than a branch.
@@ -229,14 +229,22 @@ internal sealed unsafe class MemIndex
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong HeadOf(ReadOnlySpan<byte> key, int skipped)
+    private static ulong AbbrevOf(ReadOnlySpan<byte> key, int prefixLength)
     {
         unchecked
         {
-            if (key.Length - skipped >= sizeof(ulong)) { return BinaryPrimitives.ReadUInt64BigEndian(key[skipped..]); }
-            ulong head = 0;
-            for (int i = skipped; i < key.Length; i++) { head |= (ulong)key[i] << (56 - (8 * (i - skipped))); }
-            return head;
+            if (key.Length - prefixLength >= sizeof(ulong))
+            {
+                return BinaryPrimitives.ReadUInt64BigEndian(key[prefixLength..]);
+            }
+
+            ulong abbrev = 0;
+            for (int i = prefixLength; i < key.Length; i++)
+            {
+                abbrev |= (ulong)key[i] << (56 - (8 * (i - prefixLength)));
+            }
+
+            return abbrev;
         }
     }
 
@@ -244,8 +252,8 @@ internal sealed unsafe class MemIndex
     {
         unchecked
         {
-            byte* child = Published.Read(Children(page) + slot);
-            Prefetch(child, BytesOf(page->Level - 1));
+            byte* child = VolatileAccess.Read(Children(page) + slot);
+            Prefetch(child, PageBytes(page->Level - 1));
             return (Page*)child;
         }
     }
@@ -257,7 +265,7 @@ internal sealed unsafe class MemIndex
         if (!Sse.IsSupported) { return; }
         unchecked
         {
-            for (int at = 0; at < bytes; at += LineBytes) { Sse.Prefetch0(start + at); }
+            for (int at = 0; at < bytes; at += CacheLineBytes) { Sse.Prefetch0(start + at); }
         }
     }
 
@@ -266,72 +274,75 @@ internal sealed unsafe class MemIndex
     {
         unchecked
         {
-            ulong* heads = Heads(page);
+            ulong* abbrevs = Abbrevs(page);
             nint* nodes = Nodes(page);
             for (int i = page->Count; i > slot; i--)
             {
-                heads[i] = heads[i - 1];
-                Published.Write(nodes + i, (byte*)nodes[i - 1]);
-                if (child != null) { Published.Write(Children(page) + i, (byte*)Children(page)[i - 1]); }
+                abbrevs[i] = abbrevs[i - 1];
+                VolatileAccess.Write(nodes + i, (byte*)nodes[i - 1]);
+                if (child != null) { VolatileAccess.Write(Children(page) + i, (byte*)Children(page)[i - 1]); }
             }
 
-            heads[slot] = HeadOf(MemTable.Key(node), page->PrefixLength);
-            Published.Write(nodes + slot, node);
-            if (child != null) { Published.Write(Children(page) + slot, (byte*)child); }
-            Published.Write(&page->Count, page->Count + 1);
+            abbrevs[slot] = AbbrevOf(MemTable.Key(node), page->PrefixLength);
+            VolatileAccess.Write(nodes + slot, node);
+            if (child != null) { VolatileAccess.Write(Children(page) + slot, (byte*)child); }
+            VolatileAccess.Write(&page->Count, page->Count + 1);
         }
     }
 
     // After a split, the keys of a page may share a longer prefix. Recomputing the abbreviated keys reads every node,
     // so it is done only if many of them are equal.
-    private static void Narrow(Page* page, byte* bound)
+    private static void ExtendPrefix(Page* page, byte* bound)
     {
         int ties = 0;
-        for (int i = 1; i < page->Count; i++) { ties += Heads(page)[i] == Heads(page)[i - 1] ? 1 : 0; }
+        for (int i = 1; i < page->Count; i++) { ties += Abbrevs(page)[i] == Abbrevs(page)[i - 1] ? 1 : 0; }
         if (bound == null || ties < page->Count / 2) { return; }
         int length = MemTable.Key((byte*)Nodes(page)[0]).CommonPrefixLength(MemTable.Key(bound));
         if (length == page->PrefixLength) { return; }
         page->PrefixLength = length;
-        for (int i = 0; i < page->Count; i++) { Heads(page)[i] = HeadOf(MemTable.Key((byte*)Nodes(page)[i]), length); }
+        for (int i = 0; i < page->Count; i++)
+        {
+            Abbrevs(page)[i] = AbbrevOf(MemTable.Key((byte*)Nodes(page)[i]), length);
+        }
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong* Heads(Page* page) => unchecked((ulong*)(page + 1));
+    private static ulong* Abbrevs(Page* page) => unchecked((ulong*)(page + 1));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static nint* Nodes(Page* page) => unchecked((nint*)(Heads(page) + Slots));
+    private static nint* Nodes(Page* page) => unchecked((nint*)(Abbrevs(page) + Slots));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static nint* Children(Page* page) => unchecked(Nodes(page) + Slots);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int BytesOf(int level) => sizeof(Page) + (Slots * sizeof(ulong) * (level == 0 ? 2 : 3));
+    private static int PageBytes(int level) => sizeof(Page) + (Slots * sizeof(ulong) * (level == 0 ? 2 : 3));
 
     // The bound is the first node after the child's range, or null.
     private void Split(Page* parent, int slot, byte* bound)
     {
         const int Half = Slots / 2;
         var left = (Page*)Children(parent)[slot];
-        var right = (Page*)_table.Allocate(BytesOf(left->Level));
+        var right = (Page*)_table.Allocate(PageBytes(left->Level));
         *right = *left with { Count = Half };
         for (int i = 0; i < Half; i++)
         {
-            Heads(right)[i] = Heads(left)[Half + i];
+            Abbrevs(right)[i] = Abbrevs(left)[Half + i];
             Nodes(right)[i] = Nodes(left)[Half + i];
             if (left->Level > 0) { Children(right)[i] = Children(left)[Half + i]; }
         }
 
-        Narrow(right, bound);
+        ExtendPrefix(right, bound);
         Insert(parent, slot + 1, (byte*)Nodes(right)[0], right);
-        Published.Write(&left->Count, Half);
-        Narrow(left, (byte*)Nodes(right)[0]);
+        VolatileAccess.Write(&left->Count, Half);
+        ExtendPrefix(left, (byte*)Nodes(right)[0]);
         left->Splits++;
         _hasFilledParent |= parent->Count == Slots;
     }
 
     private Page* NewRoot(int level, byte* head, Page* child)
     {
-        var page = (Page*)_table.Allocate(BytesOf(level));
+        var page = (Page*)_table.Allocate(PageBytes(level));
         *page = new Page { Level = level };
         Insert(page, 0, head, child);
         return page;
@@ -350,10 +361,10 @@ internal sealed unsafe class MemIndex
     // Where a node of a group belongs, as of the group's descent.
     private struct Target
     {
-        public Page* Reached;
+        public Page* CurrentPage;
         public byte* Bound; // The first node after that page's range, or null.
-        public byte* Before; // The node whose link will probably change.
-        public byte* Tie; // A node whose key the search will read, or null.
+        public byte* Predecessor; // The node whose link will probably change.
+        public byte* TiedNode; // A node whose key the search will read, or null.
         public int Splits;
         public bool HasFullParent;
     }

@@ -19,13 +19,13 @@ namespace Quorate.Storage.Engine;
 /// prefix in one word, so it costs one miss (Putze, Sanders, Singler, "Cache-, hash- and space-efficient Bloom
 /// filters", 2007).
 /// </remarks>
-internal sealed unsafe class MemTable : Shared
+internal sealed unsafe class MemTable : RefCounted
 {
     private const int MaxSteps = 64; // Locate walks this many list nodes before it searches the index again.
     private const int MaxStaged = 16; // Records that are indexed as a group. Their leaves fit into the L1 cache.
     private const int FirstSlabBytes = 1024; // A server may have thousands of empty memtables.
     private const int LargestSlabBytes = 1024 * 1024;
-    private const int MinWords = 8;
+    private const int MinFilterWords = 8;
     private const int FilterGrowth = 4;
     private const int KeysPerWord = 8; // The filter grows at this load, at which 5 % are false positives.
     private const int MinRecentSlots = 16;
@@ -44,16 +44,16 @@ internal sealed unsafe class MemTable : Shared
     private ulong[] _filter; // A reader may keep using a replaced filter, which has all keys that it can see.
     private DeletedRanges? _deleted;
     private volatile RecentNodes? _recent;
-    private long _earlierSearches; // The value of Searches when _recent was last replaced.
+    private long _searchesAtResize; // The value of Searches when _recent was last replaced.
 
     /// <param name="prefixLength">Selects the key prefix for the Bloom filter; null for no filter.</param>
-    /// <param name="expected">
+    /// <param name="expectedRecords">
     /// The expected number of records. It sizes the Bloom filter in advance, because growing it takes milliseconds.
     /// </param>
-    public MemTable(FilterPrefixLength? prefixLength = null, int expected = 0)
+    public MemTable(FilterPrefixLength? prefixLength = null, int expectedRecords = 0)
     {
         _prefixLength = prefixLength;
-        _filter = prefixLength is null ? [] : new ulong[MinWords + (expected / KeysPerWord * 2)];
+        _filter = prefixLength is null ? [] : new ulong[MinFilterWords + (expectedRecords / KeysPerWord * 2)];
         _head = Allocate(sizeof(Header));
         *(Header*)_head = default;
         _index = new(this, _head);
@@ -69,7 +69,7 @@ internal sealed unsafe class MemTable : Shared
     public int Count { get; private set; }
 
     // Every record's sequence number exceeds this one.
-    public ulong After { get; init; }
+    public ulong BaseSequence { get; init; }
 
     /// <inheritdoc cref="MemIndex.KeyReads"/>
     public long KeyReads => _index.KeyReads;
@@ -84,7 +84,7 @@ internal sealed unsafe class MemTable : Shared
     public long VersionSearches { get; private set; }
 
     // True if the filter is larger than an empty memtable needs.
-    public bool HasLargeFilter => _filter.Length > MinWords;
+    public bool HasLargeFilter => _filter.Length > MinFilterWords;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ReadOnlySpan<byte> Key(byte* node) => new(node + sizeof(Header), ((Header*)node)->KeyLength);
@@ -107,7 +107,7 @@ internal sealed unsafe class MemTable : Shared
     public static void Link(byte* before, byte* node, byte* next)
     {
         ((Header*)node)->Next = (nint)next;
-        Published.Write(&((Header*)before)->Next, node);
+        VolatileAccess.Write(&((Header*)before)->Next, node);
     }
 
     // Sequence numbers never decrease. Only the records of one range deletion share a number.
@@ -127,18 +127,19 @@ internal sealed unsafe class MemTable : Shared
         {
             nint* slot = _recent is { } recent ? recent.SlotOf(key) : null;
             byte* older = slot == null ? null : RecentNodes.Find(slot, key, sequence);
-            int skip = older == null ? 0 : sizeof(nint);
-            byte* node = Allocate(checked(skip + sizeof(Header) + key.Length + value.Length + tail.Length)) + skip;
-            if (older != null) { ((nint*)node)[-1] = (nint)Oldest(older); }
+            int pointerBytes = older == null ? 0 : sizeof(nint);
+            byte* node = Allocate(
+                checked(pointerBytes + sizeof(Header) + key.Length + value.Length + tail.Length)) + pointerBytes;
+            if (older != null) { ((nint*)node)[-1] = (nint)OldestVersion(older); }
             var header = (Header*)node;
             header->Sequence = sequence;
-            header->KeyWord = key.Length | (older == null ? 0 : int.MinValue);
+            header->KeyLengthAndFlag = key.Length | (older == null ? 0 : int.MinValue);
             header->ValueLength = isTombstone ? -1 : value.Length + tail.Length;
             key.CopyTo(new Span<byte>(node + sizeof(Header), key.Length));
             value.CopyTo(new Span<byte>(node + sizeof(Header) + key.Length, value.Length));
             if (!tail.IsEmpty) { tail.CopyTo(new(node + sizeof(Header) + key.Length + value.Length, tail.Length)); }
             _staged[_stagedCount++] = (nint)node;
-            if (slot != null) { Published.Write(slot, node); }
+            if (slot != null) { VolatileAccess.Write(slot, node); }
             Count++;
         }
 
@@ -162,7 +163,7 @@ internal sealed unsafe class MemTable : Shared
     {
         LinkStaged();
         int skips = 0;
-        for (byte* node = FirstFrom(lower, sequence); node != null && Key(node).SequenceCompareTo(upper) < 0; node = FirstAfter(node, sequence))
+        for (byte* node = FirstAtOrAfter(lower, sequence); node != null && Key(node).SequenceCompareTo(upper) < 0; node = FirstAfter(node, sequence))
         {
             if (IsTombstone(node)) { skips++; }
             else { Add(sequence, Key(node), default, isTombstone: true); }
@@ -170,19 +171,19 @@ internal sealed unsafe class MemTable : Shared
 
         // Only the gaps between existing ranges are added, so a range never changes under a reader.
         MemTable ranges = _deleted?.Ranges ?? new();
-        _deleted = new(ranges, (_deleted?.Hull ?? KeyRanges.None).HullWith(lower, upper));
+        _deleted = new(ranges, (_deleted?.Bounds ?? KeyRanges.None).BoundingRangeWith(lower, upper));
         long before = ranges.Bytes;
         while (lower.SequenceCompareTo(upper) < 0)
         {
-            byte* known = ranges.FindRange(lower, sequence, out _, out _);
-            if (known != null)
+            byte* existing = ranges.FindRange(lower, sequence, out _, out _);
+            if (existing != null)
             {
-                lower = Value(known);
+                lower = Value(existing);
                 skips++;
                 continue;
             }
 
-            byte* next = ranges.FirstFrom(lower, sequence);
+            byte* next = ranges.FirstAtOrAfter(lower, sequence);
             ReadOnlySpan<byte> end = next != null && Key(next).SequenceCompareTo(upper) < 0 ? Key(next) : upper;
             ranges.Add(sequence, lower, end, isTombstone: false);
             Count++;
@@ -194,9 +195,9 @@ internal sealed unsafe class MemTable : Shared
     }
 
     // True if a range deleted as of the sequence number contains a key with the prefix.
-    public bool HasRangesIn(ReadOnlySpan<byte> prefix, ulong sequence)
+    public bool HasRangeOverPrefix(ReadOnlySpan<byte> prefix, ulong sequence)
     {
-        if (_deleted is not { } deleted || !deleted.Hull.OverlapsPrefix(prefix)) { return false; }
+        if (_deleted is not { } deleted || !deleted.Bounds.OverlapsPrefix(prefix)) { return false; }
         byte* range = deleted.Ranges.RangeFrom(prefix, sequence);
         return range != null && Compaction.StartsAtOrBefore(Key(range), prefix);
     }
@@ -204,14 +205,14 @@ internal sealed unsafe class MemTable : Shared
     // True if a range deleted as of the sequence number overlaps the bounds. An empty upper bound means no bound.
     public bool HasRangesWithin(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
     {
-        if (_deleted is not { } deleted || !deleted.Hull.Overlaps(lower, upper)) { return false; }
+        if (_deleted is not { } deleted || !deleted.Bounds.Overlaps(lower, upper)) { return false; }
         byte* range = deleted.Ranges.RangeFrom(lower, sequence);
         return range != null && (upper.IsEmpty || Key(range).SequenceCompareTo(upper) < 0);
     }
 
     // True if a range deleted as of the sequence number contains the key.
-    public bool IsInRange(ReadOnlySpan<byte> key, ulong sequence) =>
-        _deleted is { } deleted && deleted.Hull.Contains(key) && RangeOf(key, sequence, out _, out _) != null;
+    public bool IsRangeDeleted(ReadOnlySpan<byte> key, ulong sequence) =>
+        _deleted is { } deleted && deleted.Bounds.Contains(key) && RangeOf(key, sequence, out _, out _) != null;
 
     // Returns the node of that range, whose Key and Value are its lower and upper bounds. If there is none, returns
     // null and the neighboring ranges, which may be null too.
@@ -237,7 +238,7 @@ internal sealed unsafe class MemTable : Shared
     }
 
     // Reports the deleted ranges with their sequence numbers, so that a backup knows what has changed.
-    public void AddRangesTo(LastWrites writes)
+    public void AddRangesTo(RangeWriteTracker writes)
     {
         if (_deleted is not { Ranges: var ranges }) { return; }
         for (byte* range = ranges.First(ulong.MaxValue); range != null; range = Next(range))
@@ -250,7 +251,7 @@ internal sealed unsafe class MemTable : Shared
     public bool HasWrites(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong after, ulong sequence)
     {
         if (lower.IsEmpty) { lower = [0]; }
-        return HasNewer(FirstFrom(lower, sequence), upper, after, sequence)
+        return HasNewer(FirstAtOrAfter(lower, sequence), upper, after, sequence)
             || (_deleted is { Ranges: var ranges }
                 && ranges.HasNewer(ranges.RangeFrom(lower, sequence), upper, after, sequence));
     }
@@ -269,9 +270,9 @@ internal sealed unsafe class MemTable : Shared
         if (!MayContain(hash)) { return null; }
         byte* node = FindRecent(key, sequence);
         if (node != null) { return node; }
-        node = FirstFrom(key, sequence);
+        node = FirstAtOrAfter(key, sequence);
         if (node == null || !Key(node).SequenceEqual(key)) { return null; }
-        if (isWriter) { NoteSearch(node); }
+        if (isWriter) { RecordSearch(node); }
         return node;
     }
 
@@ -280,7 +281,7 @@ internal sealed unsafe class MemTable : Shared
         _recent is { } recent ? RecentNodes.Find(recent.SlotOf(key), key, sequence) : null;
 
     // The newest version of the first key at or after the given one, as of a sequence number; null if there is none.
-    public byte* FirstFrom(ReadOnlySpan<byte> key, ulong sequence)
+    public byte* FirstAtOrAfter(ReadOnlySpan<byte> key, ulong sequence)
     {
         byte* node = FirstNotBefore(key, sequence);
         while (node != null && ((Header*)node)->Sequence > sequence) { node = FirstNotBefore(Key(node), sequence); }
@@ -306,7 +307,7 @@ internal sealed unsafe class MemTable : Shared
     public byte* FirstAfter(byte* node, ulong sequence)
     {
         ReadOnlySpan<byte> key = Key(node);
-        byte* next = Next(Oldest(node));
+        byte* next = Next(OldestVersion(node));
 
         // Neighbors in the list lie far apart in memory, so prefetch the one after the next.
         if (Sse.IsSupported && next != null) { Sse.Prefetch0(Next(next)); }
@@ -314,16 +315,16 @@ internal sealed unsafe class MemTable : Shared
         {
             // A frequently written key has many versions, so seek past them after a few steps.
             if (steps >= 4) { VersionSearches++; }
-            next = steps < 4 ? Next(Oldest(next)) : FirstNotBefore(key, 0);
+            next = steps < 4 ? Next(OldestVersion(next)) : FirstNotBefore(key, 0);
         }
 
-        return next == null || ((Header*)next)->Sequence <= sequence ? next : FirstFrom(Key(next), sequence);
+        return next == null || ((Header*)next)->Sequence <= sequence ? next : FirstAtOrAfter(Key(next), sequence);
     }
 
     public byte* First(ulong sequence)
     {
         byte* node = Next(_head);
-        return node == null ? null : FirstFrom(Key(node), sequence);
+        return node == null ? null : FirstAtOrAfter(Key(node), sequence);
     }
 
     protected override void Free()
@@ -338,18 +339,18 @@ internal sealed unsafe class MemTable : Shared
     private static ulong BitsOf(ulong hash) => unchecked((1UL << (int)(hash & 63)) | (1UL << (int)((hash >> 6) & 63)) | (1UL << (int)((hash >> 12) & 63)));
 
     // Creates or grows the RecentNodes cache when the writer often searches for rows that it has written.
-    private void NoteSearch(byte* node)
+    private void RecordSearch(byte* node)
     {
-        if ((++Searches - _earlierSearches) * RecordsPerSearch > Count)
+        if ((++Searches - _searchesAtResize) * RecordsPerSearch > Count)
         {
             int slots = Math.Min(MaxRecentSlots, 1 << BitOperations.Log2((uint)Count));
             if (slots > (_recent?.Slots ?? MinRecentSlots / 2))
             {
-                (_recent, _earlierSearches) = (new(this, slots), Searches);
+                (_recent, _searchesAtResize) = (new(this, slots), Searches);
             }
         }
 
-        if (_recent is { } recent) { Published.Write(recent.SlotOf(Key(node)), node); }
+        if (_recent is { } recent) { VolatileAccess.Write(recent.SlotOf(Key(node)), node); }
     }
 
     private bool HasNewer(byte* node, ReadOnlySpan<byte> upper, ulong after, ulong sequence)
@@ -367,9 +368,9 @@ internal sealed unsafe class MemTable : Shared
     {
         if (Count > _filter.Length * KeysPerWord)
         {
-            ulong[] wider = new ulong[_filter.Length * FilterGrowth];
-            for (byte* node = Next(_head); node != null; node = Next(node)) { Set(wider, HashOf(node)); }
-            _filter = wider;
+            ulong[] grown = new ulong[_filter.Length * FilterGrowth];
+            for (byte* node = Next(_head); node != null; node = Next(node)) { Set(grown, HashOf(node)); }
+            _filter = grown;
         }
 
         // Hashing comes first, so that the cache misses of the filter's words overlap.
@@ -383,9 +384,10 @@ internal sealed unsafe class MemTable : Shared
     private ulong HashOf(byte* node) => BloomFilter.Hash(EngineFiles.FilterPrefix(_prefixLength!, Key(node)));
 
     // Follows the node's pointer to its oldest known version. Returns the node itself if it has no such pointer.
-    private static byte* Oldest(byte* node) => ((Header*)node)->KeyWord < 0 ? (byte*)((nint*)node)[-1] : node;
+    private static byte* OldestVersion(
+        byte* node) => ((Header*)node)->KeyLengthAndFlag < 0 ? (byte*)((nint*)node)[-1] : node;
 
-    private static byte* Next(byte* node) => Published.Read(&((Header*)node)->Next);
+    private static byte* Next(byte* node) => VolatileAccess.Read(&((Header*)node)->Next);
 
     // The first node with a greater key, or with this key and a sequence number up to the given one.
     private byte* FirstNotBefore(ReadOnlySpan<byte> key, ulong sequence)
@@ -443,7 +445,7 @@ internal sealed unsafe class MemTable : Shared
     private byte* FindRange(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* after)
     {
         before = null;
-        after = FirstFrom(key, sequence);
+        after = FirstAtOrAfter(key, sequence);
         if (after != null && Key(after).SequenceEqual(key)) { return after; }
         before = LastBefore(key, hasKey: true, sequence);
         return before != null && key.SequenceCompareTo(Value(before)) < 0 ? before : null;
@@ -465,17 +467,18 @@ internal sealed unsafe class MemTable : Shared
     /// <param name="Ranges">
     /// Disjoint ranges, each with its lower bound as the key and its upper bound as the value.
     /// </param>
-    /// <param name="Hull">One range that covers them all, so that most reads need no search.</param>
-    private sealed record DeletedRanges(MemTable Ranges, KeyRanges Hull);
+    /// <param name="Bounds">One range that covers them all, so that most reads need no search.</param>
+    private sealed record DeletedRanges(MemTable Ranges, KeyRanges Bounds);
 
     private struct Header
     {
         public ulong Sequence;
         public nint Next;
-        public int KeyWord; // The key's length. The sign bit says that the pointer to an older version is there.
+        // The key's length. The sign bit says that the pointer to an older version is there.
+        public int KeyLengthAndFlag;
         public int ValueLength; // -1 for a tombstone.
 
-        public readonly int KeyLength => KeyWord & int.MaxValue;
+        public readonly int KeyLength => KeyLengthAndFlag & int.MaxValue;
     }
 }
 
@@ -504,7 +507,7 @@ internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool
 
     public override void SeekLast() => _node = table.LastBefore(default, hasKey: false, sequence);
 
-    public override void Seek(ReadOnlySpan<byte> key) => _node = table.FirstFrom(key, sequence);
+    public override void Seek(ReadOnlySpan<byte> key) => _node = table.FirstAtOrAfter(key, sequence);
 
     public override void SeekBefore(ReadOnlySpan<byte> key) => _node = table.LastBefore(key, hasKey: true, sequence);
 
@@ -512,9 +515,9 @@ internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool
 
     public override void Previous() => _node = table.LastBefore(MemTable.Key(_node), hasKey: true, sequence);
 
-    public override bool HidesOlder => hidesOlder;
+    public override bool HasRangeTombstones => hidesOlder;
 
-    public override bool TrySkipRange(SourceCursor older, bool isForward)
+    public override bool TrySkipCoveredRange(SourceCursor older, bool isForward)
     {
         ReadOnlySpan<byte> key = older.Key;
         if (!hidesOlder || IsInGap(key)) { return false; }

@@ -26,7 +26,7 @@ internal sealed unsafe class RecentNodes
     /// <summary>Returns the newest version of a key, or null if it is unknown or later than the sequence.</summary>
     public static byte* Find(nint* slot, ReadOnlySpan<byte> key, ulong sequence)
     {
-        byte* node = Published.Read(slot);
+        byte* node = VolatileAccess.Read(slot);
         return node != null && MemTable.Sequence(node) <= sequence && MemTable.Key(node).SequenceEqual(key)
             ? node
             : null;

@@ -7,18 +7,19 @@ namespace Quorate.Storage.Engine;
 /// source, unless a range tombstone of a newer source covers that record.
 /// </summary>
 /// <param name="sources">The sources, newest first.</param>
-/// <param name="showsHidden">
+/// <param name="stopsAtCovered">
 /// True to stop at covered records too. The caller then skips them with <see cref="TrySkipDeleted"/>.
 /// </param>
-internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = false) : SourceCursor
+internal sealed class MergingCursor(SourceCursor[] sources, bool stopsAtCovered = false) : SourceCursor
 {
     // The newest source with range tombstones, or -1.
-    private readonly int _hiding = Array.FindIndex(sources, static source => source.HidesOlder);
+    private readonly int _firstWithRangeTombstones =
+        Array.FindIndex(sources, static source => source.HasRangeTombstones);
     private ByteWriter? _key;
     private int _current = -1;
-    private int _second = -1; // The source whose key comes next after the current source's, or -1.
+    private int _runnerUp = -1; // The source whose key comes next after the current source's, or -1.
     private bool _isForward = true;
-    private bool _isAlone; // True if it is known that no other source has the current key.
+    private bool _isKeyUnique; // True if it is known that no other source has the current key.
 
     public override bool IsValid => _current >= 0;
 
@@ -37,37 +38,37 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
     public override ulong ValueHash => sources[_current].ValueHash;
 
     // True if the current record comes from the last source, so no other source has its key.
-    public bool IsInOldest => _current == sources.Length - 1;
+    public bool IsFromOldestSource => _current == sources.Length - 1;
 
     // False if no newer source has range tombstones, so that none can cover the current record.
-    public bool MayBeHidden => _hiding >= 0 && _current > _hiding;
+    public bool MayBeCovered => _firstWithRangeTombstones >= 0 && _current > _firstWithRangeTombstones;
 
     public override void SeekFirst()
     {
         foreach (SourceCursor source in sources) { source.SeekFirst(); }
         _isForward = true;
-        Choose();
+        SelectVisibleSource();
     }
 
     public override void SeekLast()
     {
         foreach (SourceCursor source in sources) { source.SeekLast(); }
         _isForward = false;
-        Choose();
+        SelectVisibleSource();
     }
 
     public override void Seek(ReadOnlySpan<byte> key)
     {
         foreach (SourceCursor source in sources) { source.Seek(key); }
         _isForward = true;
-        Choose();
+        SelectVisibleSource();
     }
 
     public override void SeekBefore(ReadOnlySpan<byte> key)
     {
         foreach (SourceCursor source in sources) { source.SeekBefore(key); }
         _isForward = false;
-        Choose();
+        SelectVisibleSource();
     }
 
     public override void Next()
@@ -93,7 +94,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
         }
 
         current.Next();
-        Choose();
+        SelectVisibleSource();
     }
 
     public override void Previous()
@@ -117,7 +118,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
         }
 
         current.Previous();
-        Choose();
+        SelectVisibleSource();
     }
 
     /// <summary>
@@ -126,7 +127,7 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
     /// </summary>
     public bool TrySkipDeleted()
     {
-        if (TrySkipHidden()) { ChooseNearest(); }
+        if (TrySkipCovered()) { SelectNearestSource(); }
         else if (!IsTombstone) { return false; }
         else if (_isForward) { Next(); }
         else { Previous(); }
@@ -152,43 +153,43 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool showsHidden = f
     private bool TryNextInSameSource()
     {
         SourceCursor current = sources[_current];
-        ReadOnlySpan<byte> second = _second < 0 ? default : sources[_second].Key;
-        if (!_isAlone && _second >= 0 && second.SequenceEqual(current.Key)) { return false; }
+        ReadOnlySpan<byte> runnerUpKey = _runnerUp < 0 ? default : sources[_runnerUp].Key;
+        if (!_isKeyUnique && _runnerUp >= 0 && runnerUpKey.SequenceEqual(current.Key)) { return false; }
         current.Next();
-        _isAlone = current.IsValid && (_second < 0 || current.Key.SequenceCompareTo(second) < 0);
-        if (!_isAlone || (!showsHidden && TrySkipHidden())) { Choose(); }
+        _isKeyUnique = current.IsValid && (_runnerUp < 0 || current.Key.SequenceCompareTo(runnerUpKey) < 0);
+        if (!_isKeyUnique || (!stopsAtCovered && TrySkipCovered())) { SelectVisibleSource(); }
         return true;
     }
 
-    private void Choose()
+    private void SelectVisibleSource()
     {
-        do { ChooseNearest(); }
-        while (!showsHidden && TrySkipHidden());
+        do { SelectNearestSource(); }
+        while (!stopsAtCovered && TrySkipCovered());
     }
 
-    private bool TrySkipHidden() => MayBeHidden && TrySkipDeletedRange(sources[_current]);
+    private bool TrySkipCovered() => MayBeCovered && TrySkipDeletedRange(sources[_current]);
 
     private bool TrySkipDeletedRange(SourceCursor source)
     {
-        for (int newer = _hiding; newer < _current; newer++)
+        for (int newer = _firstWithRangeTombstones; newer < _current; newer++)
         {
-            if (sources[newer].TrySkipRange(source, _isForward)) { return true; }
+            if (sources[newer].TrySkipCoveredRange(source, _isForward)) { return true; }
         }
 
         return false;
     }
 
-    private void ChooseNearest()
+    private void SelectNearestSource()
     {
-        (_current, _second, _isAlone) = (-1, -1, false);
+        (_current, _runnerUp, _isKeyUnique) = (-1, -1, false);
         for (int i = 0; i < sources.Length; i++)
         {
-            if (!sources[i].IsValid || !IsNearer(i, _second)) { continue; }
-            (_current, _second) = IsNearer(i, _current) ? (i, _current) : (_current, i);
+            if (!sources[i].IsValid || !ComesBefore(i, _runnerUp)) { continue; }
+            (_current, _runnerUp) = ComesBefore(i, _current) ? (i, _current) : (_current, i);
         }
     }
 
-    private bool IsNearer(int source, int other)
+    private bool ComesBefore(int source, int other)
     {
         if (other < 0) { return true; }
         int order = sources[source].Key.SequenceCompareTo(sources[other].Key);

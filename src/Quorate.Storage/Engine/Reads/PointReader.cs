@@ -13,117 +13,117 @@ namespace Quorate.Storage.Engine;
 /// value is stored in a value file (a blob file). Its head is its length and the leading bytes, if any, that the table
 /// keeps. For any other value, the head is the whole value.
 /// </remarks>
-internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool isOwner = false)
+internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool isWriterThread = false)
 {
-    private const int MaxHeld = 32;
+    private const int MaxPinnedBlocks = 32;
     private const int MaxPrefetched = 64;
-    private const int MaxSkips = 4; // Tombstones that TryGetFirstHead skips before it opens a cursor.
-    private const int MaxDemand = 64;
+    private const int MaxTombstoneSkips = 4; // Tombstones that TryGetFirstHead skips before it opens a cursor.
+    private const int MaxValueReadScore = 64;
 
     private readonly TableCursor _cursor = new(BlockUse.Point);
-    private readonly ByteWriter _best = new();
-    private readonly ByteWriter _from = new();
-    private readonly Copies _copies = new();
-    private readonly Block[] _held = new Block[MaxHeld];
-    private int _heldCount;
-    private TableFile? _separatedIn; // The table of the last record found, if its value is separated and not read yet.
+    private readonly ByteWriter _bestKey = new();
+    private readonly ByteWriter _seekKey = new();
+    private readonly ValueCopyBuffer _valueCopies = new();
+    private readonly Block[] _pinnedBlocks = new Block[MaxPinnedBlocks];
+    private int _pinnedCount;
+    private TableFile? _pointerTable; // The table of the last record found, if its value is separated and not read yet.
     private ValuePointer _pointer;
     private readonly ByteWriter _headKey = new(); // The key of the last lookup, if it returned only a head.
-    private (ReadState? State, ulong Sequence) _headOf; // The snapshot that this lookup used.
+    private (ReadState? State, ulong Sequence) _headSnapshot; // The snapshot that this lookup used.
 
     // Positive while callers read over a quarter of the separated values that they find. It enables value prefetching.
-    private int _demand = MaxDemand;
-    private readonly ulong[] _prefetched = new ulong[MaxPrefetched]; // The hashes of keys that were prefetched.
+    private int _valueReadScore = MaxValueReadScore;
+    private readonly ulong[] _prefetchedHashes = new ulong[MaxPrefetched]; // The hashes of keys that were prefetched.
     private int _prefetchedCount;
 
     // Invalidates all values that the reader has returned.
     public void Release()
     {
         _cursor.Release();
-        (_separatedIn, _headOf) = (null, default);
-        _copies.Clear();
+        (_pointerTable, _headSnapshot) = (null, default);
+        _valueCopies.Clear();
         _prefetchedCount = 0;
-        foreach (Block block in _held.AsSpan(0, _heldCount)) { block.Release(); }
-        _held.AsSpan(0, _heldCount).Clear();
-        _heldCount = 0;
+        foreach (Block block in _pinnedBlocks.AsSpan(0, _pinnedCount)) { block.Release(); }
+        _pinnedBlocks.AsSpan(0, _pinnedCount).Clear();
+        _pinnedCount = 0;
     }
 
-    public void Prefetch(RecordCache records, ReadOnlySpan<byte> key)
+    public void Prefetch(RecordCache recordCache, ReadOnlySpan<byte> key)
     {
         if (_prefetchedCount == MaxPrefetched) { return; }
         ulong hash = RecordCache.HashOf(key);
-        records.PrefetchBucket(hash);
-        _prefetched[_prefetchedCount++] = hash;
+        recordCache.PrefetchBucket(hash);
+        _prefetchedHashes[_prefetchedCount++] = hash;
     }
 
     public bool TryGet(
-        ReadState state, ulong sequence, RecordCache? records, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+        ReadState state, ulong sequence, RecordCache? recordCache, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         // A caller that has just seen the head needs no second lookup.
-        if (_headOf != (state, sequence) || !key.SequenceEqual(_headKey.Written))
+        if (_headSnapshot != (state, sequence) || !key.SequenceEqual(_headKey.Written))
         {
-            bool isThere = TryGetHead(state, sequence, records, key, out ValueHead head);
+            bool exists = TryGetHead(state, sequence, recordCache, key, out ValueHead head);
             value = head.Bytes;
-            if (head.IsWhole) { return isThere; }
+            if (head.IsWhole) { return exists; }
         }
 
-        value = ReadSeparated();
-        records?.Add(RecordCache.HashOf(key), sequence, key, value);
+        value = ReadSeparatedValue();
+        recordCache?.Add(RecordCache.HashOf(key), sequence, key, value);
         return true;
     }
 
     // Tries the record cache first, and adds to it what it finds in other sources.
     public bool TryGetHead(
-        ReadState state, ulong sequence, RecordCache? records, ReadOnlySpan<byte> key, out ValueHead head)
+        ReadState state, ulong sequence, RecordCache? recordCache, ReadOnlySpan<byte> key, out ValueHead head)
     {
         counter?.Add(1);
-        (_separatedIn, _headOf) = (null, default);
+        (_pointerTable, _headSnapshot) = (null, default);
         ulong hash = 0;
-        if (records is not null)
+        if (recordCache is not null)
         {
             // The buckets that Prefetch requested have arrived by now, so the records can be prefetched.
-            foreach (ulong next in _prefetched.AsSpan(0, _prefetchedCount)) { records.PrefetchRecord(next); }
+            foreach (ulong next in _prefetchedHashes.AsSpan(0, _prefetchedCount)) { recordCache.PrefetchRecord(next); }
             _prefetchedCount = 0;
             hash = RecordCache.HashOf(key);
-            if (records.TryGet(hash, sequence, key, _copies, out ReadOnlySpan<byte> cached))
+            if (recordCache.TryGet(hash, sequence, key, _valueCopies, out ReadOnlySpan<byte> cached))
             {
                 head = new(cached);
                 return true;
             }
         }
 
-        bool isThere = TryFind(state, sequence, key, out ReadOnlySpan<byte> found);
+        bool exists = TryFind(state, sequence, key, out ReadOnlySpan<byte> found);
         head = HeadOf(found);
         if (!head.IsWhole)
         {
-            _headOf = (state, sequence);
+            _headSnapshot = (state, sequence);
             _headKey.Clear();
             _headKey.Raw(key);
         }
-        else if (isThere) { records?.Add(hash, sequence, key, found); }
+        else if (exists) { recordCache?.Add(hash, sequence, key, found); }
 
-        return isThere;
+        return exists;
     }
 
     // Returns the whole value for the head that was found last.
-    public ReadOnlySpan<byte> Complete(ValueHead head) => head.IsWhole ? head.Bytes : ReadSeparated();
+    public ReadOnlySpan<byte> ReadFullValue(ValueHead head) => head.IsWhole ? head.Bytes : ReadSeparatedValue();
 
     private bool TryFind(ReadState state, ulong sequence, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         ulong hash = BloomFilter.Hash(EngineFiles.FilterPrefix(keys.FilterPrefixLength, key));
-        if (TryFindInMemory(state, sequence, hash, key, out value, out bool isTombstone)) { return !isTombstone; }
+        if (TryFindInMemTables(state, sequence, hash, key, out value, out bool isTombstone)) { return !isTombstone; }
         TableSet tables = state.Tables;
-        bool mayBeInRange = tables.RangeHull.Contains(key);
+        bool mayBeRangeDeleted = tables.RangeTombstoneSpan.Contains(key);
         for (int i = 0; i < tables.Runs.Length; i++)
         {
             ImmutableArray<TableFile> run = tables.Runs[i];
-            int at = TableSet.FirstNotBefore(run, key);
-            if (at < run.Length && TryFindInTable(run[at], hash, key, out value, out isTombstone))
+            int fileIndex = TableSet.FindFile(run, key);
+            if (fileIndex < run.Length && TryFindInTable(run[fileIndex], hash, key, out value, out isTombstone))
             {
                 return !isTombstone;
             }
 
-            if (mayBeInRange && tables.Ranges[i].Contains(key)) { return false; }
+            if (mayBeRangeDeleted && tables.RangeTombstones[i].Contains(key)) { return false; }
         }
 
         return false;
@@ -136,23 +136,23 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
     {
         Invariant.Holds(from.StartsWith(prefix), $"from is {from.Length} bytes and does not start with the prefix of {prefix.Length}");
         counter?.Add(1);
-        _headOf = default;
-        if (state.HasRangesIn(prefix, sequence))
+        _headSnapshot = default;
+        if (state.HasRangeTombstonesIn(prefix, sequence))
         {
             return TryFindFirstByCursor(store, prefix, from, out key, out head);
         }
-        for (int skips = 0; skips < MaxSkips; skips++)
+        for (int skips = 0; skips < MaxTombstoneSkips; skips++)
         {
-            bool isThere = TryFindFirst(
+            bool exists = TryFindFirst(
                 state, sequence, prefix, from, out key, out ReadOnlySpan<byte> found, out bool isTombstone);
             head = HeadOf(found);
-            if (!isTombstone) { return isThere; }
+            if (!isTombstone) { return exists; }
 
             // Continue at the smallest key after the tombstone.
-            _from.Clear();
-            _from.Raw(key);
-            _from.U8(0);
-            from = _from.Written;
+            _seekKey.Clear();
+            _seekKey.Raw(key);
+            _seekKey.U8(0);
+            from = _seekKey.Written;
         }
 
         return TryFindFirstByCursor(store, prefix, from, out key, out head);
@@ -166,17 +166,17 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         foreach (MemTable table in state.MemTables)
         {
             if (!table.MayContain(hash)) { continue; }
-            byte* node = table.FirstFrom(from, sequence);
+            byte* node = table.FirstAtOrAfter(from, sequence);
             if (node != null && MemTable.Key(node).StartsWith(prefix)) { return; }
         }
 
         foreach (ImmutableArray<TableFile> run in state.Tables.Runs)
         {
-            int at = TableSet.FirstNotBefore(run, from);
-            if (at == run.Length || !Compaction.StartsAtOrBefore(run[at].Info.Smallest, prefix) || !run[at].MayContain(hash)) { continue; }
-            if (!_cursor.On(run[at]).TryLocate(from, out BlockHandle block)) { continue; }
-            if (!run[at].IsCached(block)) { run[at].Prefetch(block); }
-            else if (run[at].HasLargeValues && _demand > 0) { PrefetchValue(prefix, from); }
+            int fileIndex = TableSet.FindFile(run, from);
+            if (fileIndex == run.Length || !Compaction.StartsAtOrBefore(run[fileIndex].Info.Smallest, prefix) || !run[fileIndex].MayContain(hash)) { continue; }
+            if (!_cursor.SetTable(run[fileIndex]).TryLocate(from, out BlockHandle block)) { continue; }
+            if (!run[fileIndex].IsCached(block)) { run[fileIndex].Prefetch(block); }
+            else if (run[fileIndex].HasLargeValues && _valueReadScore > 0) { PrefetchValue(prefix, from); }
             return;
         }
     }
@@ -186,23 +186,23 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         _cursor.Seek(from);
         if (_cursor.IsValid && _cursor.Key.StartsWith(prefix) && _cursor.Pointer is { IsLarge: true } pointer)
         {
-            _cursor.Table.FileOf(pointer).Prefetch(pointer);
+            _cursor.Table.ValueFileOf(pointer).Prefetch(pointer);
         }
     }
 
     private ValueHead HeadOf(ReadOnlySpan<byte> found)
     {
-        if (_separatedIn is null) { return new(found); }
-        _demand = Math.Max(-MaxDemand, _demand - 1);
+        if (_pointerTable is null) { return new(found); }
+        _valueReadScore = Math.Max(-MaxValueReadScore, _valueReadScore - 1);
         return new(found, _pointer.ValueLength);
     }
 
-    private unsafe bool TryFindInMemory(
+    private unsafe bool TryFindInMemTables(
         ReadState state, ulong sequence, ulong hash, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value, out bool isTombstone)
     {
         foreach (MemTable table in state.MemTables)
         {
-            byte* node = table.Find(key, hash, sequence, isWriter: isOwner && table == state.MemTables[0]);
+            byte* node = table.Find(key, hash, sequence, isWriter: isWriterThread && table == state.MemTables[0]);
             if (node != null)
             {
                 value = MemTable.Value(node);
@@ -210,7 +210,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
                 return true;
             }
 
-            if (table.IsInRange(key, sequence))
+            if (table.IsRangeDeleted(key, sequence))
             {
                 value = default;
                 isTombstone = true;
@@ -229,23 +229,23 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         IStoreReader store, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
         out ReadOnlySpan<byte> key, out ValueHead head)
     {
-        using ICursor cursor = store.OpenCursor(from, EngineFiles.EndOf(prefix));
+        using ICursor cursor = store.OpenCursor(from, EngineFiles.PrefixEnd(prefix));
         bool found = cursor.SeekFirst();
-        _best.Clear();
-        _best.Raw(found ? cursor.Key : default);
-        key = _best.Written;
+        _bestKey.Clear();
+        _bestKey.Raw(found ? cursor.Key : default);
+        key = _bestKey.Written;
         head = found ? new(ByteArrays.Copy(cursor.Value)) : default;
         return found;
     }
 
     private bool TryFindInTable(TableFile table, ulong hash, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value, out bool isTombstone)
     {
-        if (table.Info.MayHold(key) && table.MayContain(hash))
+        if (table.Info.IsInBounds(key) && table.MayContain(hash))
         {
-            _cursor.On(table).Seek(key);
+            _cursor.SetTable(table).Seek(key);
             if (_cursor.IsValid && _cursor.Key.SequenceEqual(key))
             {
-                value = HeldValue();
+                value = PinCurrentValue();
                 isTombstone = _cursor.IsTombstone;
                 return true;
             }
@@ -256,33 +256,33 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         return false;
     }
 
-    private ulong WrittenAt(ReadOnlySpan<byte> key) => keys.WrittenAt is { } writtenAt ? writtenAt(key) : 0;
+    private ulong WriteTimeOf(ReadOnlySpan<byte> key) => keys.WrittenAt is { } writeTime ? writeTime(key) : 0;
 
     // Returns the cursor's value, or its head, in memory that stays valid until Release.
-    private ReadOnlySpan<byte> HeldValue()
+    private ReadOnlySpan<byte> PinCurrentValue()
     {
-        _separatedIn = _cursor.IsSeparated ? _cursor.Table : null;
+        _pointerTable = _cursor.IsSeparated ? _cursor.Table : null;
         ReadOnlySpan<byte> value;
-        if (_separatedIn is null) { value = _cursor.Value; }
+        if (_pointerTable is null) { value = _cursor.Value; }
         else { _pointer = _cursor.ReadPointer(out value); }
         Block block = _cursor.Block;
-        if (value.IsEmpty || _held.AsSpan(0, _heldCount).Contains(block)) { return value; }
-        if (_heldCount == MaxHeld) { return ByteArrays.Copy(value); }
+        if (value.IsEmpty || _pinnedBlocks.AsSpan(0, _pinnedCount).Contains(block)) { return value; }
+        if (_pinnedCount == MaxPinnedBlocks) { return ByteArrays.Copy(value); }
         block.Acquire();
-        _held[_heldCount++] = block;
+        _pinnedBlocks[_pinnedCount++] = block;
         return value;
     }
 
-    private ReadOnlySpan<byte> ReadSeparated()
+    private ReadOnlySpan<byte> ReadSeparatedValue()
     {
-        ValueFile file = _separatedIn!.FileOf(_pointer);
+        ValueFile file = _pointerTable!.ValueFileOf(_pointer);
         Block block = file.FindCached(_pointer) ?? file.Load(_pointer);
-        _demand = Math.Min(MaxDemand, _demand + 4);
-        (_separatedIn, _headOf) = (null, default);
+        _valueReadScore = Math.Min(MaxValueReadScore, _valueReadScore + 4);
+        (_pointerTable, _headSnapshot) = (null, default);
         ReadOnlySpan<byte> value = block.Span[ValueFormat.PrefixBytes..];
-        if (_heldCount < MaxHeld)
+        if (_pinnedCount < MaxPinnedBlocks)
         {
-            _held[_heldCount++] = block;
+            _pinnedBlocks[_pinnedCount++] = block;
             return value;
         }
 
@@ -303,12 +303,12 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         key = default;
         value = default;
         isTombstone = false;
-        _separatedIn = null;
+        _pointerTable = null;
         ulong hash = BloomFilter.Hash(prefix);
         foreach (MemTable table in state.MemTables)
         {
             if (!table.MayContain(hash)) { continue; }
-            byte* node = table.FirstFrom(from, sequence);
+            byte* node = table.FirstAtOrAfter(from, sequence);
             if (node == null || !MemTable.Key(node).StartsWith(prefix)) { continue; }
             if (found && MemTable.Key(node).SequenceCompareTo(key) >= 0) { continue; }
             found = true;
@@ -319,31 +319,31 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
             if (keys.SortsNewestFirst || key.SequenceEqual(from)) { return true; }
         }
 
-        ulong writtenAt = found ? WrittenAt(key) : 0;
+        ulong writeTime = found ? WriteTimeOf(key) : 0;
         TableSet tables = state.Tables;
         for (int i = 0; i < tables.Runs.Length; i++)
         {
-            if (writtenAt > tables.NewestFrom[i]) { break; }
+            if (writeTime > tables.MaxWriteTimeFrom[i]) { break; }
             ImmutableArray<TableFile> run = tables.Runs[i];
-            for (int at = TableSet.FirstNotBefore(run, from); at < run.Length; at++)
+            for (int fileIndex = TableSet.FindFile(run, from); fileIndex < run.Length; fileIndex++)
             {
-                TableFile table = run[at];
+                TableFile table = run[fileIndex];
                 ReadOnlySpan<byte> smallest = table.Info.Smallest;
-                bool mayHoldIt = Compaction.StartsAtOrBefore(smallest, prefix) && (!found || smallest.SequenceCompareTo(key) < 0);
-                if (!mayHoldIt) { break; }
-                if (writtenAt > table.Properties.Newest || !table.MayContain(hash)) { continue; }
-                _cursor.On(table).Seek(from);
+                bool mayHaveMatch = Compaction.StartsAtOrBefore(smallest, prefix) && (!found || smallest.SequenceCompareTo(key) < 0);
+                if (!mayHaveMatch) { break; }
+                if (writeTime > table.Properties.MaxWriteTime || !table.MayContain(hash)) { continue; }
+                _cursor.SetTable(table).Seek(from);
                 if (!_cursor.IsValid || !_cursor.Key.StartsWith(prefix)) { continue; }
                 if (!found || _cursor.Key.SequenceCompareTo(key) < 0)
                 {
                     found = true;
-                    _best.Clear();
-                    _best.Raw(_cursor.Key);
-                    key = _best.Written;
-                    value = HeldValue();
+                    _bestKey.Clear();
+                    _bestKey.Raw(_cursor.Key);
+                    key = _bestKey.Written;
+                    value = PinCurrentValue();
                     isTombstone = _cursor.IsTombstone;
                     if (key.SequenceEqual(from)) { return true; }
-                    writtenAt = WrittenAt(key);
+                    writeTime = WriteTimeOf(key);
                 }
 
                 break;
@@ -358,17 +358,17 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
 /// Pools of point readers and views, so that a point read allocates nothing. It also gives views access to the engine's
 /// shared state.
 /// </summary>
-internal sealed class PointReaders(EngineContext context)
+internal sealed class ReadPools(EngineContext context)
 {
-    private const int MaxKept = 32; // More than the number of threads that read at once.
-    private const int MaxKeptViews = 1024; // Many views may be queued for reading, and a pooled one is small.
+    private const int MaxPooledReaders = 32; // More than the number of threads that read at once.
+    private const int MaxPooledViews = 1024; // Many views may be queued for reading, and a pooled one is small.
 
-    private readonly Stack<PointReader> _free = new();
+    private readonly Stack<PointReader> _freeReaders = new();
     private readonly Stack<ReadView> _freeViews = new();
     private readonly object _gate = new();
 
     /// <summary>The approximate number of lookups by views without a record cache.</summary>
-    public int Lookups { get; set; }
+    public int UncachedLookups { get; set; }
 
     public ReadCounter? Counter { get; } = context.Options.Counter;
 
@@ -376,25 +376,25 @@ internal sealed class PointReaders(EngineContext context)
 
     public PublishHistory Publishes => context.Publishes;
 
-    public bool ReadsDisk => context.Cache.MissesOften && context.Files.ReadsWait;
+    public bool ReadsDisk => context.Cache.HasHighMissRate && context.Files.BenefitsFromPrefetch;
 
     /// <summary>Empties the pools of an idle engine.</summary>
-    public void Rest()
+    public void Trim()
     {
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
-            _free.Clear();
-            _free.TrimExcess();
+            _freeReaders.Clear();
+            _freeReaders.TrimExcess();
             _freeViews.Clear();
             _freeViews.TrimExcess();
         }
     }
 
-    public PointReader Take()
+    public PointReader RentReader()
     {
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
-            if (_free.TryPop(out PointReader? reader)) { return reader; }
+            if (_freeReaders.TryPop(out PointReader? reader)) { return reader; }
         }
 
         return new(context.Keys, Counter);
@@ -403,16 +403,16 @@ internal sealed class PointReaders(EngineContext context)
     public void Return(PointReader reader)
     {
         reader.Release();
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
-            if (_free.Count < MaxKept) { _free.Push(reader); }
+            if (_freeReaders.Count < MaxPooledReaders) { _freeReaders.Push(reader); }
         }
     }
 
     /// <summary>Returns a view that is not open yet.</summary>
-    public ReadView TakeView()
+    public ReadView RentView()
     {
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
             if (_freeViews.TryPop(out ReadView? view)) { return view; }
         }
@@ -422,9 +422,9 @@ internal sealed class PointReaders(EngineContext context)
 
     public void Return(ReadView view)
     {
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
-            if (_freeViews.Count < MaxKeptViews) { _freeViews.Push(view); }
+            if (_freeViews.Count < MaxPooledViews) { _freeViews.Push(view); }
         }
     }
 }

@@ -17,7 +17,7 @@ internal sealed class PublishHistory
 
     public void Add(LogIndex applied, ulong sequence)
     {
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
             if (_count == _ring.Length && _count < MaxLength) { Array.Resize(ref _ring, 2 * _ring.Length); }
             _ring[_count++ % _ring.Length] = (applied, sequence);
@@ -27,14 +27,14 @@ internal sealed class PublishHistory
     // Returns a sequence number below those of all writes by entries after the given index, or null if the history is
     // too short. A publish at index N can already include some writes of entry N + 1, so this uses the last publish at
     // a lower index.
-    public ulong? SequenceBefore(LogIndex entry)
+    public ulong? SequenceBefore(LogIndex index)
     {
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
-            for (long at = _count - 1; at >= Math.Max(0, _count - _ring.Length); at--)
+            for (long position = _count - 1; position >= Math.Max(0, _count - _ring.Length); position--)
             {
-                (LogIndex applied, ulong sequence) = _ring[at % _ring.Length];
-                if (applied < entry) { return sequence; }
+                (LogIndex applied, ulong sequence) = _ring[position % _ring.Length];
+                if (applied < index) { return sequence; }
             }
         }
 
@@ -42,9 +42,9 @@ internal sealed class PublishHistory
     }
 
     // Keeps only the last publish.
-    public void Rest()
+    public void TrimToLatest()
     {
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
             if (_count > 1) { (_ring, _count) = ([_ring[(_count - 1) % _ring.Length]], 1); }
         }

@@ -2,39 +2,39 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Caches a 128-bit value (a note) for each key range, until that range is written. Backups store the hash of each
-/// range here through <see cref="Core.IReadView.KeepNotes"/>, to avoid reading unchanged ranges again. Flushes record
+/// range here through <see cref="Core.IReadView.CacheRangeDigests"/>, to avoid reading unchanged ranges again. Flushes record
 /// the last write to each range, and readers search the memtables for later ones, so the write path does no extra work.
 /// Thread-safe.
 /// </summary>
 internal sealed class RangeNotes
 {
     private readonly object _gate = new();
-    private LastWrites _flushed = new([[]]);
+    private RangeWriteTracker _flushedWrites = new([[]]);
     private UInt128[] _notes = [];
-    private ulong _notedAt;
+    private ulong _notesSequence;
 
     // Returns a tracker in which a flush records its writes. The flush must call EndFlush before its memtable leaves
     // the engine's read state.
-    public LastWrites BeginFlush()
+    public RangeWriteTracker BeginFlush()
     {
-        using (Exclusive.Enter(_gate)) { return new(_flushed.Lowers); }
+        using (LockScope.Enter(_gate)) { return new(_flushedWrites.LowerBounds); }
     }
 
-    public void EndFlush(LastWrites writes)
+    public void EndFlush(RangeWriteTracker writes)
     {
-        using (Exclusive.Enter(_gate)) { _flushed.Add(writes); }
+        using (LockScope.Enter(_gate)) { _flushedWrites.Add(writes); }
     }
 
     // Replaces all notes with those that a view has computed at this sequence number. Each range ends where the next
     // begins.
-    public void Keep(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges, ulong sequence)
+    public void Store(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges, ulong sequence)
     {
-        var flushed = new LastWrites([.. ranges.Select(static range => range.Lower)]);
+        var flushed = new RangeWriteTracker([.. ranges.Select(static range => range.Lower)]);
         UInt128[] notes = [.. ranges.Select(static range => range.Note)];
-        using (Exclusive.Enter(_gate))
+        using (LockScope.Enter(_gate))
         {
-            flushed.Add(_flushed);
-            (_flushed, _notes, _notedAt) = (flushed, notes, sequence);
+            flushed.Add(_flushedWrites);
+            (_flushedWrites, _notes, _notesSequence) = (flushed, notes, sequence);
         }
     }
 
@@ -43,18 +43,23 @@ internal sealed class RangeNotes
     public UInt128? Find(ReadState state, ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         UInt128 note;
-        ulong notedAt;
-        using (Exclusive.Enter(_gate))
+        ulong notesSequence;
+        using (LockScope.Enter(_gate))
         {
-            int at = _flushed.IndexOf(lower);
-            bool isSame = lower.SequenceEqual(_flushed.Lowers[at]) && upper.SequenceEqual(_flushed.UpperOf(at));
-            if (!isSame || _notes.Length == 0 || sequence < _notedAt || _flushed[at] > _notedAt) { return null; }
-            (note, notedAt) = (_notes[at], _notedAt);
+            int index = _flushedWrites.IndexOf(lower);
+            bool isSameRange = lower.SequenceEqual(_flushedWrites.LowerBounds[index])
+                && upper.SequenceEqual(_flushedWrites.UpperBoundOf(index));
+            if (!isSameRange || _notes.Length == 0 || sequence < _notesSequence || _flushedWrites[index] > _notesSequence)
+            {
+                return null;
+            }
+
+            (note, notesSequence) = (_notes[index], _notesSequence);
         }
 
         foreach (MemTable table in state.MemTables)
         {
-            if (table.HasWrites(lower, upper, after: notedAt, sequence)) { return null; }
+            if (table.HasWrites(lower, upper, after: notesSequence, sequence)) { return null; }
         }
 
         return note;
@@ -64,26 +69,26 @@ internal sealed class RangeNotes
 /// <summary>
 /// Divides the key space into ranges, and keeps an upper bound on the sequence numbers of each range's writes.
 /// </summary>
-/// <param name="lowers">The first key of each range, in ascending order. The first one is empty.</param>
-internal sealed class LastWrites(byte[][] lowers)
+/// <param name="lowerBounds">The first key of each range, in ascending order. The first one is empty.</param>
+internal sealed class RangeWriteTracker(byte[][] lowerBounds)
 {
-    private readonly ulong[] _sequences = new ulong[lowers.Length];
+    private readonly ulong[] _sequences = new ulong[lowerBounds.Length];
     private int _current;
 
-    public byte[][] Lowers => lowers;
+    public byte[][] LowerBounds => lowerBounds;
 
     public ulong this[int range] => _sequences[range];
 
     // Empty for the last range.
-    public ReadOnlySpan<byte> UpperOf(int range) => range + 1 < lowers.Length ? lowers[range + 1] : [];
+    public ReadOnlySpan<byte> UpperBoundOf(int range) => range + 1 < lowerBounds.Length ? lowerBounds[range + 1] : [];
 
     public int IndexOf(ReadOnlySpan<byte> key)
     {
-        (int low, int high) = (0, lowers.Length - 1);
+        (int low, int high) = (0, lowerBounds.Length - 1);
         while (low < high)
         {
             int middle = (low + high + 1) / 2;
-            (low, high) = key.SequenceCompareTo(lowers[middle]) < 0 ? (low, middle - 1) : (middle, high);
+            (low, high) = key.SequenceCompareTo(lowerBounds[middle]) < 0 ? (low, middle - 1) : (middle, high);
         }
 
         return low;
@@ -92,26 +97,30 @@ internal sealed class LastWrites(byte[][] lowers)
     // The keys must ascend.
     public void Add(ReadOnlySpan<byte> key, ulong sequence)
     {
-        while (_current + 1 < lowers.Length && key.SequenceCompareTo(lowers[_current + 1]) >= 0) { _current++; }
+        while (_current + 1 < lowerBounds.Length && key.SequenceCompareTo(lowerBounds[_current + 1]) >= 0)
+        {
+            _current++;
+        }
+
         _sequences[_current] = Math.Max(_sequences[_current], sequence);
     }
 
     public void Add(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
     {
-        for (int at = IndexOf(lower); at < lowers.Length; at++)
+        for (int index = IndexOf(lower); index < lowerBounds.Length; index++)
         {
-            if (!upper.IsEmpty && upper.SequenceCompareTo(lowers[at]) <= 0) { return; }
-            _sequences[at] = Math.Max(_sequences[at], sequence);
+            if (!upper.IsEmpty && upper.SequenceCompareTo(lowerBounds[index]) <= 0) { return; }
+            _sequences[index] = Math.Max(_sequences[index], sequence);
         }
     }
 
     // Merges another tracker, whose ranges may differ from these.
-    public void Add(LastWrites other)
+    public void Add(RangeWriteTracker other)
     {
-        for (int at = 0; at < other.Lowers.Length; at++)
+        for (int index = 0; index < other.LowerBounds.Length; index++)
         {
-            if (other.Lowers == lowers) { _sequences[at] = Math.Max(_sequences[at], other[at]); }
-            else if (other[at] > 0) { Add(other.Lowers[at], other.UpperOf(at), other[at]); }
+            if (other.LowerBounds == lowerBounds) { _sequences[index] = Math.Max(_sequences[index], other[index]); }
+            else if (other[index] > 0) { Add(other.LowerBounds[index], other.UpperBoundOf(index), other[index]); }
         }
     }
 }

@@ -8,12 +8,12 @@ namespace Quorate.Storage.Engine;
 /// It holds a reference to each, and is immutable except for writes to the active memtable. RocksDB calls this a
 /// SuperVersion.
 /// </summary>
-internal sealed class ReadState : Shared
+internal sealed class ReadState : RefCounted
 {
     // Acquires its own references.
-    public ReadState(MemTable active, ImmutableArray<MemTable> waiting, TableSet tables)
+    public ReadState(MemTable active, ImmutableArray<MemTable> immutable, TableSet tables)
     {
-        MemTables = waiting.Insert(0, active);
+        MemTables = immutable.Insert(0, active);
         Tables = tables;
         foreach (MemTable table in MemTables) { table.Acquire(); }
         tables.Acquire();
@@ -35,35 +35,35 @@ internal sealed class ReadState : Shared
     // which the caller must skip. It may ignore range tombstones outside the bounds. Dead runs are key ranges known to
     // have no live row, which it treats like range tombstones.
     public MergingCursor OpenCursor(
-        ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, DeadRuns? dead,
-        BlockUse use = BlockUse.Scan, Action<byte[]>? skipped = null)
+        ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, DeadRunTree? deadRuns,
+        BlockUse use = BlockUse.Scan, Action<byte[]>? onBlockSkipped = null)
     {
-        int first = dead is null ? 0 : 1;
+        int first = deadRuns is null ? 0 : 1;
         var sources = new SourceCursor[first + MemTables.Length + Tables.Runs.Length];
-        if (dead is not null) { sources[0] = new DeadRunCursor(dead); }
-        Fill(sources.AsSpan(first), sequence, lower, upper, use, skipped);
-        return new(sources, showsHidden: true);
+        if (deadRuns is not null) { sources[0] = new DeadRunCursor(deadRuns); }
+        CreateSourceCursors(sources.AsSpan(first), sequence, lower, upper, use, onBlockSkipped);
+        return new(sources, stopsAtCovered: true);
     }
 
     // For background jobs: opens a cursor on the memtables and the given number of newest sorted runs, including their
     // tombstones.
-    public MergingCursor OpenNewest(int runs, ulong sequence)
+    public MergingCursor OpenNewestRuns(int runs, ulong sequence)
     {
         var sources = new SourceCursor[MemTables.Length + runs];
-        Fill(sources, sequence, default, default, BlockUse.Sample, skipped: null);
+        CreateSourceCursors(sources, sequence, default, default, BlockUse.Sample, onBlockSkipped: null);
         return new(sources);
     }
 
     // True if a range tombstone may cover a key with the prefix.
-    public bool HasRangesIn(ReadOnlySpan<byte> prefix, ulong sequence)
+    public bool HasRangeTombstonesIn(ReadOnlySpan<byte> prefix, ulong sequence)
     {
         foreach (MemTable table in MemTables)
         {
-            if (table.HasRangesIn(prefix, sequence)) { return true; }
+            if (table.HasRangeOverPrefix(prefix, sequence)) { return true; }
         }
 
-        if (!Tables.RangeHull.OverlapsPrefix(prefix)) { return false; }
-        foreach (KeyRanges ranges in Tables.Ranges)
+        if (!Tables.RangeTombstoneSpan.OverlapsPrefix(prefix)) { return false; }
+        foreach (KeyRanges ranges in Tables.RangeTombstones)
         {
             if (ranges.OverlapsPrefix(prefix)) { return true; }
         }
@@ -77,22 +77,23 @@ internal sealed class ReadState : Shared
         Tables.Release();
     }
 
-    private void Fill(
+    private void CreateSourceCursors(
         Span<SourceCursor> sources, ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, BlockUse use,
-        Action<byte[]>? skipped)
+        Action<byte[]>? onBlockSkipped)
     {
         for (int i = 0; i < MemTables.Length; i++)
         {
-            bool hidesOlder = MemTables[i].HasRangesWithin(lower, upper, sequence);
-            sources[i] = new MemTableCursor(MemTables[i], sequence, hidesOlder);
+            bool hasRangeTombstones = MemTables[i].HasRangesWithin(lower, upper, sequence);
+            sources[i] = new MemTableCursor(MemTables[i], sequence, hasRangeTombstones);
         }
 
         for (int run = 0; MemTables.Length + run < sources.Length; run++)
         {
-            KeyRanges deleted = Tables.Ranges[run].Overlaps(lower, upper) ? Tables.Ranges[run] : KeyRanges.None;
-            sources[MemTables.Length + run] = skipped is null
-                ? new LevelCursor(Tables.Runs[run], use, deleted)
-                : new SkippingCursor(Tables.Runs[run], use, deleted, skipped);
+            KeyRanges rangeTombstones =
+                Tables.RangeTombstones[run].Overlaps(lower, upper) ? Tables.RangeTombstones[run] : KeyRanges.None;
+            sources[MemTables.Length + run] = onBlockSkipped is null
+                ? new LevelCursor(Tables.Runs[run], use, rangeTombstones)
+                : new DamageSkippingCursor(Tables.Runs[run], use, rangeTombstones, onBlockSkipped);
         }
     }
 }
@@ -101,53 +102,55 @@ internal sealed class ReadState : Shared
 /// A snapshot of the data as of one <see cref="StorageEngine.Publish"/>. It pins its memtables and tables until it is
 /// disposed.
 /// </summary>
-internal sealed class ReadView(PointReaders readers) : IReadView
+internal sealed class ReadView(ReadPools pools) : IReadView
 {
     private PointReader? _reader;
     private ReadState? _state;
-    private RecordCache? _records;
-    private ReadView? _flushed;
-    private DeadRunHints _dead;
+    private RecordCache? _recordCache;
+    private ReadView? _flushedView;
+    private DeadRunHints _deadRunHints;
     private ulong _sequence;
 
-    public IStoreReader Flushed => _flushed ??= new ReadView(readers).Open(new ReadState(State.Tables), 0, AppliedIndex);
+    public IStoreReader Flushed => _flushedView ??= new ReadView(pools).Open(new ReadState(State.Tables), 0, AppliedIndex);
 
     public LogIndex AppliedIndex { get; private set; }
 
-    public bool ReadsDisk => readers.ReadsDisk;
+    public bool BenefitsFromPrefetch => pools.ReadsDisk;
 
     public ReadState State => _state ?? throw new ObjectDisposedException(nameof(IReadView));
 
     public ulong Sequence => _sequence;
 
-    private PointReader Reader => _reader ??= readers.Take();
+    private PointReader Reader => _reader ??= pools.RentReader();
 
     /// <summary>Points the view at a state, and takes over the caller's reference.</summary>
     public ReadView Open(
-        ReadState state, ulong sequence, LogIndex applied, RecordCache? records = null, DeadRunHints dead = default)
+        ReadState state, ulong sequence, LogIndex applied, RecordCache? recordCache = null,
+        DeadRunHints deadRunHints = default)
     {
-        (_state, _sequence, AppliedIndex, _records, _dead) = (state, sequence, applied, records, dead);
+        (_state, _sequence, AppliedIndex, _recordCache, _deadRunHints) =
+            (state, sequence, applied, recordCache, deadRunHints);
         return this;
     }
 
     public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        if (_records is null) { readers.Lookups++; }
-        return Reader.TryGet(State, _sequence, _records, key, out value);
+        if (_recordCache is null) { pools.UncachedLookups++; }
+        return Reader.TryGet(State, _sequence, _recordCache, key, out value);
     }
 
     public bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head)
     {
-        if (_records is null) { readers.Lookups++; }
-        return Reader.TryGetHead(State, _sequence, _records, key, out head);
+        if (_recordCache is null) { pools.UncachedLookups++; }
+        return Reader.TryGetHead(State, _sequence, _recordCache, key, out head);
     }
 
     public bool TryGetFirst(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        bool isThere = TryGetFirstHead(prefix, from, out key, out ValueHead head);
-        value = Reader.Complete(head);
-        return isThere;
+        bool exists = TryGetFirstHead(prefix, from, out key, out ValueHead head);
+        value = Reader.ReadFullValue(head);
+        return exists;
     }
 
     public bool TryGetFirstHead(
@@ -155,41 +158,42 @@ internal sealed class ReadView(PointReaders readers) : IReadView
         Reader.TryGetFirstHead(this, State, _sequence, prefix, from, out key, out head);
 
     public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
-        new StoreCursor(State, _sequence, lower, upper, _dead, readers.Counter);
+        new StoreCursor(State, _sequence, lower, upper, _deadRunHints, pools.Counter);
 
     // A cursor that skips damaged blocks must not report key ranges as deleted to the DeadRunIndex, because those
     // blocks may hold live rows.
     public ICursor OpenScan(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, Action<byte[]>? skipped) =>
         new StoreCursor(
-            State, _sequence, lower, upper, skipped is null ? _dead : default, readers.Counter, BlockUse.Sample,
+            State, _sequence, lower, upper, skipped is null ? _deadRunHints : default, pools.Counter, BlockUse.Sample,
             skipped);
 
     public void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from) => Reader.PrefetchFor(State, _sequence, prefix, from);
 
     public void Prefetch(ReadOnlySpan<byte> key)
     {
-        if (_records is { } records) { Reader.Prefetch(records, key); }
+        if (_recordCache is { } recordCache) { Reader.Prefetch(recordCache, key); }
     }
 
-    public void KeepNotes(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges) => readers.Notes.Keep(ranges, _sequence);
+    public void CacheRangeDigests(
+        IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges) => pools.Notes.Store(ranges, _sequence);
 
-    public UInt128? FindNote(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
-        readers.Notes.Find(State, _sequence, lower, upper);
+    public UInt128? FindRangeDigest(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
+        pools.Notes.Find(State, _sequence, lower, upper);
 
     // Returns false only if the range certainly was not written after the log entry. Files have no sequence numbers, so
     // that can be known only while the memtables still have all writes since that entry.
     public bool MayHaveWritten(LogIndex after, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         if (after >= AppliedIndex) { return after > AppliedIndex; }
-        if (readers.Publishes.SequenceBefore(after) is not { } known
-            || State.MemTables is not [.., var oldest] || oldest.After > known)
+        if (pools.Publishes.SequenceBefore(after) is not { } sinceSequence
+            || State.MemTables is not [.., var oldest] || oldest.BaseSequence > sinceSequence)
         {
             return true;
         }
 
         foreach (MemTable table in State.MemTables)
         {
-            if (table.HasWrites(lower, upper, known, _sequence)) { return true; }
+            if (table.HasWrites(lower, upper, sinceSequence, _sequence)) { return true; }
         }
 
         return false;
@@ -197,19 +201,19 @@ internal sealed class ReadView(PointReaders readers) : IReadView
 
     public void Dispose()
     {
-        ReadState? held = _state;
+        ReadState? state = _state;
         PointReader? reader = _reader;
-        ReadView? flushed = _flushed;
-        (_state, _reader, _flushed, _records, _dead) = (null, null, null, null, default);
-        if (reader is not null) { readers.Return(reader); }
-        held?.Release();
+        ReadView? flushed = _flushedView;
+        (_state, _reader, _flushedView, _recordCache, _deadRunHints) = (null, null, null, null, default);
+        if (reader is not null) { pools.Return(reader); }
+        state?.Release();
         flushed?.Dispose();
     }
 
-    public void GiveBack()
+    public void Recycle()
     {
         if (_state is null) { return; } // It was disposed, and may be in the pool already.
         Dispose();
-        readers.Return(this);
+        pools.Return(this);
     }
 }

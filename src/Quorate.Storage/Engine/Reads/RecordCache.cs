@@ -27,23 +27,23 @@ internal sealed class RecordCache
     // Ring bytes per slot. The slots outnumber the records about two to one, so a slot outlives its record in the ring.
     // That reveals the misses that a larger ring would avoid.
     private const int BytesPerSlot = 64;
-    private const int BytesPerMark = 256; // Ring bytes per stripe. The stripes should stay in the CPU cache.
-    private const int StartBytes = 4; // The leading bytes of a key, which identify the type of row.
+    private const int BytesPerStripe = 256; // Ring bytes per stripe. The stripes should stay in the CPU cache.
+    private const int PrefixBytes = 4; // The leading bytes of a key, which identify the type of row.
 
     private readonly Partition[] _partitions = new Partition[PartitionCount];
-    private readonly ulong[] _written; // For each stripe, the sequence number of the last write.
+    private readonly ulong[] _lastWriteByStripe; // For each stripe, the sequence number of the last write.
 
     // By a hash of a key's first bytes: the sequence number of the last range deletion.
-    private readonly ulong[] _deleted = new ulong[256];
-    private ulong _since; // Older views and records are not served.
+    private readonly ulong[] _lastRangeDeleteByPrefix = new ulong[256];
+    private ulong _minSequence; // Older views and records are not served.
 
     /// <param name="bytes">The capacity for records, a power of two. Slots and stripes take a sixth more.</param>
     /// <param name="sequence">The sequence number of the engine's last write.</param>
     public RecordCache(long bytes, ulong sequence)
     {
         Bytes = bytes;
-        _since = sequence;
-        _written = new ulong[bytes / BytesPerMark];
+        _minSequence = sequence;
+        _lastWriteByStripe = new ulong[bytes / BytesPerStripe];
         for (int i = 0; i < PartitionCount; i++) { _partitions[i] = new Partition((int)(bytes / PartitionCount)); }
     }
 
@@ -52,26 +52,30 @@ internal sealed class RecordCache
 
     /// <summary>Returns the counters and resets them.</summary>
     /// <returns>The lookups, the misses that twice the memory would have avoided, and the records added.</returns>
-    public (int Lookups, int Avoidable, int Added) TakeCounts()
+    public (int Lookups, int Avoidable, int Added) GetAndResetCounts()
     {
-        (int lookups, int avoidable, int added) = (0, 0, 0);
-        foreach (Partition partition in _partitions) { partition.TakeCounts(ref lookups, ref avoidable, ref added); }
-        return (lookups, avoidable, added);
+        (int lookups, int avoidableMisses, int added) = (0, 0, 0);
+        foreach (Partition partition in _partitions)
+        {
+            partition.GetAndResetCounts(ref lookups, ref avoidableMisses, ref added);
+        }
+
+        return (lookups, avoidableMisses, added);
     }
 
     /// <summary>Invalidates a key that the engine is about to write.</summary>
     /// <param name="hash">See <see cref="HashOf"/>.</param>
     /// <param name="sequence">The write's sequence number, which no view has seen yet.</param>
-    public void Written(ulong hash, ulong sequence) => _written[MarkOf(hash)] = sequence;
+    public void Invalidate(ulong hash, ulong sequence) => _lastWriteByStripe[StripeOf(hash)] = sequence;
 
     /// <summary>
     /// Invalidates a deleted range. If its bounds share their first four bytes, this affects the keys whose first bytes
     /// hash alike. Otherwise it affects all keys.
     /// </summary>
-    public void WrittenRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
+    public void InvalidateRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
     {
-        if (lower.Length >= StartBytes && upper.StartsWith(lower[..StartBytes])) { _deleted[StartOf(lower)] = sequence; }
-        else { _since = sequence; }
+        if (lower.Length >= PrefixBytes && upper.StartsWith(lower[..PrefixBytes])) { _lastRangeDeleteByPrefix[PrefixIndexOf(lower)] = sequence; }
+        else { _minSequence = sequence; }
     }
 
     /// <summary>Finds a record.</summary>
@@ -80,16 +84,17 @@ internal sealed class RecordCache
     /// <param name="key">The key.</param>
     /// <param name="copies">The buffer into which the value is copied.</param>
     /// <param name="value">The value.</param>
-    public bool TryGet(ulong hash, ulong sequence, ReadOnlySpan<byte> key, Copies copies, out ReadOnlySpan<byte> value)
+    public bool TryGet(
+        ulong hash, ulong sequence, ReadOnlySpan<byte> key, ValueCopyBuffer copies, out ReadOnlySpan<byte> value)
     {
         Partition partition = _partitions[hash >> 60];
-        using (Exclusive.Enter(partition))
+        using (LockScope.Enter(partition))
         {
             // The stripe is read under the lock. A reader that added a newer record had seen its write, so this thread
             // sees that write too.
-            ulong written = LastWrite(hash, key);
-            if (partition.TryFind(hash, key, written, out ulong readAt, out ReadOnlySpan<byte> found)
-                && written <= readAt && written <= sequence)
+            ulong lastWrite = LastWrite(hash, key);
+            if (partition.TryFind(hash, key, lastWrite, out ulong readSequence, out ReadOnlySpan<byte> found)
+                && lastWrite <= readSequence && lastWrite <= sequence)
             {
                 value = copies.Add(found);
                 return true;
@@ -107,7 +112,7 @@ internal sealed class RecordCache
     {
         Partition partition = _partitions[hash >> 60];
         if (key.Length + value.Length > partition.MaxRecordBytes) { return; }
-        using (Exclusive.Enter(partition))
+        using (LockScope.Enter(partition))
         {
             if (LastWrite(hash, key) <= sequence) { partition.Add(hash, key, value, sequence); }
         }
@@ -116,7 +121,7 @@ internal sealed class RecordCache
     /// <summary>Prefetches a key's stripe and bucket into the CPU cache.</summary>
     public void PrefetchBucket(ulong hash)
     {
-        Prefetch(ref _written[MarkOf(hash)]);
+        Prefetch(ref _lastWriteByStripe[StripeOf(hash)]);
         Span<ulong> slots = _partitions[hash >> 60].BucketOf(hash);
         Prefetch(ref slots[0]);
         Prefetch(ref slots[^1]); // An array is not aligned to cache lines.
@@ -129,9 +134,9 @@ internal sealed class RecordCache
     {
         ReadOnlySpan<byte> record = _partitions[hash >> 60].RecordOf(hash);
         if (record.IsEmpty) { return; }
-        for (int at = 0; at <= 2 * LineBytes && at < record.Length; at += LineBytes)
+        for (int offset = 0; offset <= 2 * LineBytes && offset < record.Length; offset += LineBytes)
         {
-            Prefetch(ref MemoryMarshal.GetReference(record[at..]));
+            Prefetch(ref MemoryMarshal.GetReference(record[offset..]));
         }
     }
 
@@ -139,77 +144,78 @@ internal sealed class RecordCache
     public static ulong HashOf(ReadOnlySpan<byte> key) => BloomFilter.Hash(key);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static unsafe void Prefetch<T>(ref T at)
+    private static unsafe void Prefetch<T>(ref T location)
     {
-        if (Sse.IsSupported) { Sse.Prefetch0(Unsafe.AsPointer(ref at)); }
+        if (Sse.IsSupported) { Sse.Prefetch0(Unsafe.AsPointer(ref location)); }
     }
 
     // Returns the key's index in _lastRangeDeleteByPrefix. A shorter key cannot lie in a range that is recorded there.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int StartOf(ReadOnlySpan<byte> key) => key.Length < StartBytes ? 0 : key[0] ^ key[StartBytes - 1];
+    private static int PrefixIndexOf(
+        ReadOnlySpan<byte> key) => key.Length < PrefixBytes ? 0 : key[0] ^ key[PrefixBytes - 1];
 
     // An upper bound on the sequence number of the key's last write.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private ulong LastWrite(ulong hash, ReadOnlySpan<byte> key) => Math.Max(Math.Max(_written[MarkOf(hash)], _deleted[StartOf(key)]), _since);
+    private ulong LastWrite(ulong hash, ReadOnlySpan<byte> key) => Math.Max(Math.Max(_lastWriteByStripe[StripeOf(hash)], _lastRangeDeleteByPrefix[PrefixIndexOf(key)]), _minSequence);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private int MarkOf(ulong hash) => (int)(hash & (ulong)(_written.Length - 1));
+    private int StripeOf(ulong hash) => (int)(hash & (ulong)(_lastWriteByStripe.Length - 1));
 
     // Record: RecordHeader | key | value, aligned to 8 bytes. Slot: tag (24 bits) | the record's position in units of 8
     // bytes, counted from the start, without wrapping around.
     private sealed class Partition(int bytes)
     {
         private const int TagShift = 40;
-        private const ulong AtMask = (1UL << TagShift) - 1;
-        private const int SectorsPerLap = 16;
+        private const ulong PositionMask = (1UL << TagShift) - 1;
+        private const int SectorsPerRing = 16;
 
         private readonly byte[] _ring = ByteArrays.AllocateUninitialized(bytes); // Unwritten pages take no memory.
         private readonly ulong[] _slots = new ulong[bytes / BytesPerSlot];
 
         // For each 1/16 of the ring, over the last four passes: an upper bound on the ReadSequence of its records.
-        private readonly ulong[] _lastReads = new ulong[4 * SectorsPerLap];
+        private readonly ulong[] _maxReadSequences = new ulong[4 * SectorsPerRing];
         private long _end = 8; // The position of the next record. 0 means an empty slot.
         private int _lookups;
-        private int _avoidable;
+        private int _avoidableMisses;
         private int _added;
 
         public int MaxRecordBytes { get; } = Math.Min(2048, bytes / 4);
 
-        public void TakeCounts(ref int lookups, ref int avoidable, ref int added)
+        public void GetAndResetCounts(ref int lookups, ref int avoidableMisses, ref int added)
         {
-            using (Exclusive.Enter(this))
+            using (LockScope.Enter(this))
             {
                 lookups += _lookups;
-                avoidable += _avoidable;
+                avoidableMisses += _avoidableMisses;
                 added += _added;
-                (_lookups, _avoidable, _added) = (0, 0, 0);
+                (_lookups, _avoidableMisses, _added) = (0, 0, 0);
             }
         }
 
         public bool TryFind(
-            ulong hash, ReadOnlySpan<byte> key, ulong written, out ulong readAt, out ReadOnlySpan<byte> value)
+            ulong hash, ReadOnlySpan<byte> key, ulong lastWrite, out ulong readSequence, out ReadOnlySpan<byte> value)
         {
             _lookups++;
             ulong tag = TagOf(hash);
             foreach (ulong slot in BucketOf(hash))
             {
                 if (slot >> TagShift != tag || slot == 0) { continue; }
-                if (!IsThere(slot))
+                if (!IsStillInRing(slot))
                 {
                     // A larger ring would not have helped if the key was written after the record was read.
-                    if (written <= LastReadIn((long)((slot & AtMask) << 3))) { _avoidable++; }
+                    if (lastWrite <= MaxReadSequenceAt((long)((slot & PositionMask) << 3))) { _avoidableMisses++; }
                     break;
                 }
 
                 ReadOnlySpan<byte> record = _ring.AsSpan(OffsetOf(slot));
-                Head head = MemoryMarshal.Read<Head>(record);
-                if (head.KeyLength != key.Length || !record.Slice(Head.Bytes, head.KeyLength).SequenceEqual(key)) { continue; }
-                readAt = head.ReadAt;
-                value = record.Slice(Head.Bytes + head.KeyLength, head.ValueLength);
+                RecordHeader header = MemoryMarshal.Read<RecordHeader>(record);
+                if (header.KeyLength != key.Length || !record.Slice(RecordHeader.Bytes, header.KeyLength).SequenceEqual(key)) { continue; }
+                readSequence = header.ReadSequence;
+                value = record.Slice(RecordHeader.Bytes + header.KeyLength, header.ValueLength);
                 return true;
             }
 
-            readAt = 0;
+            readSequence = 0;
             value = default;
             return false;
         }
@@ -228,15 +234,15 @@ internal sealed class RecordCache
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public Span<ulong> BucketOf(ulong hash) => _slots.AsSpan((int)(hash & (ulong)((_slots.Length / Ways) - 1)) * Ways, Ways);
 
-        public void Add(ulong hash, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ulong readAt)
+        public void Add(ulong hash, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ulong readSequence)
         {
-            if ((ulong)_end >> 3 > AtMask) // The position overflows after terabytes.
+            if ((ulong)_end >> 3 > PositionMask) // The position overflows after terabytes.
             {
                 Array.Clear(_slots);
                 _end = 8;
             }
 
-            int length = (Head.Bytes + key.Length + value.Length + 7) & ~7;
+            int length = (RecordHeader.Bytes + key.Length + value.Length + 7) & ~7;
             int offset = (int)(_end % _ring.Length);
             if (offset + length > _ring.Length)
             {
@@ -245,48 +251,48 @@ internal sealed class RecordCache
             }
 
             Span<byte> record = _ring.AsSpan(offset, length);
-            MemoryMarshal.Write(record, new Head { ReadAt = readAt, KeyLength = key.Length, ValueLength = value.Length });
-            key.CopyTo(record[Head.Bytes..]);
-            value.CopyTo(record[(Head.Bytes + key.Length)..]);
+            MemoryMarshal.Write(record, new RecordHeader { ReadSequence = readSequence, KeyLength = key.Length, ValueLength = value.Length });
+            key.CopyTo(record[RecordHeader.Bytes..]);
+            value.CopyTo(record[(RecordHeader.Bytes + key.Length)..]);
 
             // Reuse the key's slot, or else that of the oldest record.
             ulong tag = TagOf(hash);
             Span<ulong> slots = BucketOf(hash);
-            int at = 0;
+            int victim = 0;
             for (int i = 0; i < slots.Length; i++)
             {
                 if (slots[i] >> TagShift == tag)
                 {
-                    at = i;
+                    victim = i;
                     break;
                 }
 
-                if ((slots[i] & AtMask) < (slots[at] & AtMask)) { at = i; }
+                if ((slots[i] & PositionMask) < (slots[victim] & PositionMask)) { victim = i; }
             }
 
-            slots[at] = (tag << TagShift) | ((ulong)_end >> 3);
-            ref ulong lastRead = ref LastReadIn(_end);
-            lastRead = Math.Max(lastRead, readAt);
+            slots[victim] = (tag << TagShift) | ((ulong)_end >> 3);
+            ref ulong maxReadSequence = ref MaxReadSequenceAt(_end);
+            maxReadSequence = Math.Max(maxReadSequence, readSequence);
             _end += length;
             _added++;
         }
 
         private static ulong TagOf(ulong hash) => (hash >> 36) & 0xFFFFFF;
 
-        private ref ulong LastReadIn(long position) =>
-            ref _lastReads[position / (_ring.Length / SectorsPerLap) % _lastReads.Length];
+        private ref ulong MaxReadSequenceAt(long position) =>
+            ref _maxReadSequences[position / (_ring.Length / SectorsPerRing) % _maxReadSequences.Length];
 
-        private bool IsThere(ulong slot) => (long)((slot & AtMask) << 3) + _ring.Length >= _end;
+        private bool IsStillInRing(ulong slot) => (long)((slot & PositionMask) << 3) + _ring.Length >= _end;
 
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        private int OffsetOf(ulong slot) => (int)((long)((slot & AtMask) << 3) & (_ring.Length - 1));
+        private int OffsetOf(ulong slot) => (int)((long)((slot & PositionMask) << 3) & (_ring.Length - 1));
     }
 
-    private struct Head
+    private struct RecordHeader
     {
         public const int Bytes = 16;
 
-        public ulong ReadAt;
+        public ulong ReadSequence;
         public int KeyLength;
         public int ValueLength;
     }
@@ -295,7 +301,7 @@ internal sealed class RecordCache
 /// <summary>
 /// A reusable buffer for the values that a reader has copied. They are valid until the reader is released.
 /// </summary>
-internal sealed class Copies
+internal sealed class ValueCopyBuffer
 {
     private const int ChunkBytes = 16 * 1024;
 

@@ -7,21 +7,21 @@ namespace Quorate.Storage.Engine;
 /// A forward cursor that skips the damaged blocks of a sorted run. It reports the last key of each such block, and
 /// continues at the next possible key, which is that key followed by a zero byte.
 /// </summary>
-internal sealed class SkippingCursor(
-    ImmutableArray<TableFile> tables, BlockUse use, KeyRanges deleted, Action<byte[]> skipped)
-    : LevelCursor(tables, use, deleted)
+internal sealed class DamageSkippingCursor(
+    ImmutableArray<TableFile> tables, BlockUse use, KeyRanges rangeTombstones, Action<byte[]> onBlockSkipped)
+    : LevelCursor(tables, use, rangeTombstones)
 {
-    public override void SeekFirst() => Move(base.SeekFirst);
+    public override void SeekFirst() => MoveSkippingDamage(base.SeekFirst);
 
     public override void Seek(ReadOnlySpan<byte> key)
     {
         byte[] copy = key.ToArray();
-        Move(() => base.Seek(copy));
+        MoveSkippingDamage(() => base.Seek(copy));
     }
 
-    public override void Next() => Move(base.Next);
+    public override void Next() => MoveSkippingDamage(base.Next);
 
-    private void Move(Action move)
+    private void MoveSkippingDamage(Action move)
     {
         while (true)
         {
@@ -30,10 +30,10 @@ internal sealed class SkippingCursor(
                 move();
                 return;
             }
-            catch (CorruptFileException) when (TakeDamagedEnd() is { } last)
+            catch (CorruptFileException) when (TakeDamagedEnd() is { } lastKey)
             {
-                skipped(last);
-                move = () => base.Seek([.. last, 0]);
+                onBlockSkipped(lastKey);
+                move = () => base.Seek([.. lastKey, 0]);
             }
         }
     }

@@ -46,10 +46,10 @@ internal abstract class SourceCursor
     public abstract void Previous();
 
     // True if the source has range tombstones, which hide the records of older sources.
-    public virtual bool HidesOlder => false;
+    public virtual bool HasRangeTombstones => false;
 
     // If an older source's key lies in such a range, moves that source past the range with one seek and returns true.
-    public virtual bool TrySkipRange(SourceCursor older, bool isForward) => false;
+    public virtual bool TrySkipCoveredRange(SourceCursor older, bool isForward) => false;
 
     // Releases the cursor's references. It can be used again. A TableCursor first needs a call of SetTable.
     public virtual void Release()

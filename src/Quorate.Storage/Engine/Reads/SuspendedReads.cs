@@ -7,25 +7,25 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 internal sealed class SuspendedReads
 {
-    private readonly List<ReadState> _held = [];
+    private readonly List<ReadState> _pinned = [];
     private ulong _sequence;
 
     /// <summary>
     /// Pins the state that the command has read. Releases earlier states if the command has written since.
     /// </summary>
-    public void Hold(ReadState state, ulong sequence)
+    public void Pin(ReadState state, ulong sequence)
     {
         if (sequence != _sequence) { Release(); }
         _sequence = sequence;
-        if (_held.Count > 0 && _held[^1] == state) { return; }
+        if (_pinned.Count > 0 && _pinned[^1] == state) { return; }
         state.Acquire();
-        _held.Add(state);
+        _pinned.Add(state);
     }
 
     /// <summary>Releases all states.</summary>
     public void Release()
     {
-        foreach (ReadState state in _held) { state.Release(); }
-        _held.Clear();
+        foreach (ReadState state in _pinned) { state.Release(); }
+        _pinned.Clear();
     }
 }

@@ -13,11 +13,11 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
     private readonly List<BlockCursor> _path = []; // The index from its top down, then the data block.
     private BlockCursor _data = null!; // The cursor of the data block, _path[_depth]. SetTable sets it.
     private TableFile? _table;
-    private ReadAhead? _ahead;
+    private ReadAhead? _readAhead;
     private CursorValues? _values;
-    private byte[]? _damagedEnd;
+    private byte[]? _damagedBlockLastKey;
     private int _depth;
-    private bool _isCut;
+    private bool _enforcesBounds;
 
     public override bool IsValid => _table is not null && _data.IsValid;
 
@@ -55,27 +55,27 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
     private CursorValues Values => _values ??= new(fillsCache: use is BlockUse.Point or BlockUse.Scan);
 
     // Switches to a table. If it is another one, the caller must seek before it reads.
-    public TableCursor On(TableFile table)
+    public TableCursor SetTable(TableFile table)
     {
         if (table == _table) { return this; }
-        Leave();
+        DetachTable();
         _depth = table.Footer.IndexDepth;
         while (_path.Count <= _depth) { _path.Add(new()); }
         _data = _path[_depth];
-        table.Root.Acquire();
-        _path[0].Reset(table.Root, table.Path, table.Footer.Index.Offset);
+        table.IndexRoot.Acquire();
+        _path[0].Reset(table.IndexRoot, table.Path, table.Footer.Index.Offset);
         _table = table;
-        _isCut = table.IsCut && use != BlockUse.Check;
+        _enforcesBounds = table.HasNarrowedBounds && use != BlockUse.Check;
         return this;
     }
 
     public override void Release()
     {
-        Leave();
+        DetachTable();
         _values?.Release();
     }
 
-    private void Leave()
+    private void DetachTable()
     {
         _table = null;
         foreach (BlockCursor cursor in _path) { cursor.Clear(); }
@@ -83,7 +83,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
 
     public override void SeekFirst()
     {
-        if (_isCut)
+        if (_enforcesBounds)
         {
             Seek(_table!.Info.Smallest);
             return;
@@ -95,52 +95,52 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
 
     public override void SeekLast()
     {
-        if (_isCut) { SeekBefore(_table!.Info.End); }
-        else { ToLast(); }
+        if (_enforcesBounds) { SeekBefore(_table!.Info.End); }
+        else { SeekLastInFile(); }
     }
 
     public override void Seek(ReadOnlySpan<byte> key)
     {
-        if (_isCut && key.SequenceCompareTo(_table!.Info.Smallest) < 0) { key = _table.Info.Smallest; }
-        ToFirstFrom(key);
-        Clip();
+        if (_enforcesBounds && key.SequenceCompareTo(_table!.Info.Smallest) < 0) { key = _table.Info.Smallest; }
+        SeekInFile(key);
+        EnforceBounds();
     }
 
     public override void SeekBefore(ReadOnlySpan<byte> key)
     {
-        if (_isCut && key.SequenceCompareTo(_table!.Info.End) > 0) { key = _table.Info.End; }
-        ToFirstFrom(key);
-        if (!IsValid) { ToLast(); }
+        if (_enforcesBounds && key.SequenceCompareTo(_table!.Info.End) > 0) { key = _table.Info.End; }
+        SeekInFile(key);
+        if (!IsValid) { SeekLastInFile(); }
         else
         {
             _data.SeekBefore(key);
-            if (!_data.IsValid) { ToPreviousBlock(); }
+            if (!_data.IsValid) { PreviousBlock(); }
         }
 
-        Clip();
+        EnforceBounds();
     }
 
     public override void Next()
     {
         _data.Next();
         if (!_data.IsValid) { NextBlock(); }
-        Clip();
+        EnforceBounds();
     }
 
     public override void Previous()
     {
         _data.Previous();
-        if (!_data.IsValid) { ToPreviousBlock(); }
-        Clip();
+        if (!_data.IsValid) { PreviousBlock(); }
+        EnforceBounds();
     }
 
     /// <summary>
     /// Returns and clears the last key of the corrupt block at which a move failed; null if there is none.
     /// </summary>
-    public byte[]? TakeDamagedEnd()
+    public byte[]? TakeDamagedBlockLastKey()
     {
-        byte[]? end = _damagedEnd;
-        _damagedEnd = null;
+        byte[]? end = _damagedBlockLastKey;
+        _damagedBlockLastKey = null;
         return end;
     }
 
@@ -150,18 +150,18 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
             : throw new CorruptFileException(_table!.Path, BlockOffset, "a record points to no value");
 
     // Invalidates the cursor if it has left the manifest's bounds.
-    private void Clip()
+    private void EnforceBounds()
     {
-        if (_isCut && IsValid && !_table!.Info.MayHold(Key)) { _data.Clear(); }
+        if (_enforcesBounds && IsValid && !_table!.Info.IsInBounds(Key)) { _data.Clear(); }
     }
 
-    private void ToLast()
+    private void SeekLastInFile()
     {
         _path[0].SeekLast();
         DescendLast(0);
     }
 
-    private void ToFirstFrom(ReadOnlySpan<byte> key)
+    private void SeekInFile(ReadOnlySpan<byte> key)
     {
         for (int level = 0; level < _depth; level++)
         {
@@ -169,16 +169,16 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
             _path[level].Seek(key);
             if (!_path[level].IsValid)
             {
-                Require(level == 0);
+                ThrowIfInconsistent(level == 0);
                 _data.Clear();
                 return;
             }
 
-            Load(level + 1);
+            LoadBlock(level + 1);
         }
 
         _data.Seek(key);
-        Require(_data.IsValid);
+        ThrowIfInconsistent(_data.IsValid);
     }
 
     // Finds the data block for a key without reading that block. Returns false if all keys are smaller.
@@ -189,10 +189,10 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         {
             _path[level].Seek(key);
             if (!_path[level].IsValid) { return false; }
-            if (level < _depth - 1) { Load(level + 1); }
+            if (level < _depth - 1) { LoadBlock(level + 1); }
         }
 
-        block = HandleIn(_depth - 1);
+        block = BlockHandleAt(_depth - 1);
         return true;
     }
 
@@ -203,25 +203,25 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         {
             BlockCursor index = _path[level];
             index.SeekFirst();
-            while (index.IsValid && HandleIn(level) is var block && block.Offset + block.Length <= offset)
+            while (index.IsValid && BlockHandleAt(level) is var block && block.Offset + block.Length <= offset)
             {
                 index.Next();
             }
 
             if (!index.IsValid) { index.SeekLast(); }
-            Require(index.IsValid);
-            Load(level + 1);
+            ThrowIfInconsistent(index.IsValid);
+            LoadBlock(level + 1);
         }
 
         _data.SeekFirst();
-        Clip();
+        EnforceBounds();
     }
 
     // Moves to the next record of the current block.
     public void NextInBlock()
     {
         _data.Next();
-        Clip();
+        EnforceBounds();
     }
 
     // Moves to the first record of the next data block.
@@ -240,7 +240,7 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         _data.Clear();
     }
 
-    private void ToPreviousBlock()
+    private void PreviousBlock()
     {
         for (int level = _depth - 1; level >= 0; level--)
         {
@@ -253,53 +253,53 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         }
     }
 
-    private void DescendFirst(int from)
+    private void DescendFirst(int fromLevel)
     {
-        for (int level = from + 1; level <= _depth; level++)
+        for (int level = fromLevel + 1; level <= _depth; level++)
         {
-            Load(level);
+            LoadBlock(level);
             _path[level].SeekFirst();
-            Require(_path[level].IsValid);
+            ThrowIfInconsistent(_path[level].IsValid);
         }
     }
 
-    private void DescendLast(int from)
+    private void DescendLast(int fromLevel)
     {
-        for (int level = from + 1; level <= _depth; level++)
+        for (int level = fromLevel + 1; level <= _depth; level++)
         {
-            Load(level);
+            LoadBlock(level);
             _path[level].SeekLast();
-            Require(_path[level].IsValid);
+            ThrowIfInconsistent(_path[level].IsValid);
         }
     }
 
     // Loads the block that the parent level's current entry points to.
-    private void Load(int level)
+    private void LoadBlock(int level)
     {
-        BlockHandle handle = HandleIn(level - 1);
+        BlockHandle handle = BlockHandleAt(level - 1);
         if (_path[level].BlockOffset == handle.Offset) { return; }
         try
         {
             Block block = use == BlockUse.Sequential && level == _depth
-                ? _table!.ReadSequential(handle, _ahead ??= new())
+                ? _table!.ReadSequential(handle, _readAhead ??= new())
                 : _table!.ReadBlock(handle, use);
             _path[level].Reset(block, _table.Path, handle.Offset);
         }
         catch (CorruptFileException)
         {
-            _damagedEnd = _path[level - 1].Key.ToArray();
+            _damagedBlockLastKey = _path[level - 1].Key.ToArray();
             throw;
         }
     }
 
     // Returns the block handle in the current index entry of a level.
-    private BlockHandle HandleIn(int level) =>
+    private BlockHandle BlockHandleAt(int level) =>
         BlockHandle.TryRead(_path[level].Value, _table!.Info.Length - TableFooter.Bytes, out BlockHandle handle)
             ? handle
             : throw new CorruptFileException(_table.Path, _path[level].BlockOffset, "an index entry points outside of the file");
 
-    private void Require(bool agrees)
+    private void ThrowIfInconsistent(bool isConsistent)
     {
-        if (!agrees) { throw new CorruptFileException(_table!.Path, _path[0].BlockOffset, "the index and its blocks disagree"); }
+        if (!isConsistent) { throw new CorruptFileException(_table!.Path, _path[0].BlockOffset, "the index and its blocks disagree"); }
     }
 }

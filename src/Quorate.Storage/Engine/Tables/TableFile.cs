@@ -30,17 +30,17 @@ internal enum BlockUse
 internal sealed class TableFile : EngineFile
 {
     private readonly BlockCache _cache;
-    private readonly ulong _cacheFile;
+    private readonly ulong _cacheFileId;
     private Block? _filter;
-    private Block? _root;
+    private Block? _indexRoot;
 
     private TableFile(
         IFileSystem files, IFile file, TableInfo info, TableFooter footer, BlockCache cache, ValueFiles values,
-        bool hasReserve)
+        bool usesCacheReserve)
         : base(files, file)
     {
         _cache = cache;
-        _cacheFile = cache.NewFile(hasReserve);
+        _cacheFileId = cache.NewFileId(usesCacheReserve);
         Info = info;
         Footer = footer;
         Properties = ReadProperties();
@@ -52,14 +52,15 @@ internal sealed class TableFile : EngineFile
         }
 
         _filter = Read(footer.Filter, "the filter", pool: null);
-        _root = Read(footer.Index, "the index", pool: null);
-        IsCut = !smallest.AsSpan().SequenceEqual(info.Smallest) || !end.AsSpan().SequenceEqual(info.End);
-        Ranges = IsCut ? Properties.Ranges.Within(info.Smallest, info.End) : Properties.Ranges;
-        Bytes = IsCut ? VisibleBytes() : info.Length;
-        Values = [.. Properties.Values.Select(use => values.Open(use.File, use.Length))];
+        _indexRoot = Read(footer.Index, "the index", pool: null);
+        HasNarrowedBounds = !smallest.AsSpan().SequenceEqual(info.Smallest) || !end.AsSpan().SequenceEqual(info.End);
+        RangeTombstones = HasNarrowedBounds ? Properties.Ranges.Within(info.Smallest, info.End) : Properties.Ranges;
+        Bytes = HasNarrowedBounds ? VisibleBytes() : info.Length;
+        ReferencedValueFiles = [.. Properties.Values.Select(use => values.Open(use.File, use.Length))];
         ValueBytes = (long)((Int128)Properties.Values.Sum(static use => use.Bytes) * Bytes / info.Length);
-        foreach (ValueFile held in Values) { held.UseCache(cache, hasReserve); }
-        foreach (ValueFile held in Values) { held.Acquire(); } // Last, so that a failure leaks no reference.
+        foreach (ValueFile valueFile in ReferencedValueFiles) { valueFile.UseCache(cache, usesCacheReserve); }
+        // Last, so that a failure leaks no reference.
+        foreach (ValueFile valueFile in ReferencedValueFiles) { valueFile.Acquire(); }
     }
 
     public TableInfo Info { get; }
@@ -68,7 +69,7 @@ internal sealed class TableFile : EngineFile
 
     public override long Length => Info.Length;
 
-    public override ulong Order => 2 * Info.Number;
+    public override ulong SortKey => 2 * Info.Number;
 
     public TableFooter Footer { get; }
 
@@ -76,7 +77,7 @@ internal sealed class TableFile : EngineFile
 
     // True if the manifest's bounds are narrower than the file's, because a shard split gave the rest to another
     // engine.
-    public bool IsCut { get; }
+    public bool HasNarrowedBounds { get; }
 
     // The size of the visible part, to the nearest block.
     public long Bytes { get; }
@@ -85,24 +86,24 @@ internal sealed class TableFile : EngineFile
     public long ValueBytes { get; }
 
     // True if it points to "large" values: those that are separated because of EngineOptions.LargeValueBytes.
-    public bool HasLargeValues => Footer.Version >= TableFormat.HeadsVersion;
+    public bool HasLargeValues => Footer.Version >= TableFormat.ValueHeadsVersion;
 
     // The size that the compaction picker uses. It includes separated values if the table has large ones. Otherwise
     // small tables of pointers would be compacted too seldom, and overwritten values would stay on disk.
-    public long LevelBytes => Bytes + (HasLargeValues ? ValueBytes : 0);
+    public long CompactionBytes => Bytes + (HasLargeValues ? ValueBytes : 0);
 
     // The range tombstones, which hide the records of older tables.
-    public KeyRanges Ranges { get; }
+    public KeyRanges RangeTombstones { get; }
 
     // The value files that it points into, in the order of Properties.Values.
-    public ImmutableArray<ValueFile> Values { get; }
+    public ImmutableArray<ValueFile> ReferencedValueFiles { get; }
 
     // The root block of the index. Like the filter, it stays in memory outside the cache while the file is open.
-    public Block Root => _root ?? ReadAgain(ref _root, Footer.Index, "the index");
+    public Block IndexRoot => _indexRoot ?? Reload(ref _indexRoot, Footer.Index, "the index");
 
     public static TableFile Open(
         IFileSystem files, string directory, TableInfo info, BlockCache cache, ValueFiles values,
-        bool hasReserve = false)
+        bool usesCacheReserve = false)
     {
         string path = EngineFiles.PathOf(directory, info.Name);
         IFile file = EngineFiles.OpenExisting(files, path, OpenMode.Read);
@@ -114,7 +115,7 @@ internal sealed class TableFile : EngineFile
                 throw new CorruptFileException(path, length, $"it has {length} bytes, the manifest says {info.Length}");
             }
 
-            return new TableFile(files, file, info, ReadFooter(file, info), cache, values, hasReserve);
+            return new TableFile(files, file, info, ReadFooter(file, info), cache, values, usesCacheReserve);
         }
         catch
         {
@@ -123,33 +124,37 @@ internal sealed class TableFile : EngineFile
         }
     }
 
-    public bool MayContain(ulong hash) => BloomFilter.MayContain((_filter ?? ReadAgain(ref _filter, Footer.Filter, "the filter")).Span, hash);
+    public bool MayContain(ulong hash) => BloomFilter.MayContain((_filter ?? Reload(ref _filter, Footer.Filter, "the filter")).Span, hash);
 
     // Returns a verified block, with a reference for the caller.
     public Block ReadBlock(BlockHandle handle, BlockUse use)
     {
         if (use == BlockUse.Check) { return ReadFromDisk(handle, "the block"); }
         bool isForJob = use is BlockUse.Sequential or BlockUse.Sample;
-        if (_cache.Find(_cacheFile, handle.Offset, isForJob) is { } known)
+        if (_cache.Find(_cacheFileId, handle.Offset, isForJob) is { } cached)
         {
-            if (known.StoredLength == handle.Length) { return known; }
-            known.Release(); // A damaged index may name part of another block.
+            if (cached.StoredLength == handle.Length) { return cached; }
+            cached.Release(); // A damaged index may name part of another block.
         }
 
         Block block = ReadFromDisk(handle, "the block");
-        if (!isForJob) { _cache.Add(_cacheFile, handle.Offset, block, use == BlockUse.Scan); }
+        if (!isForJob) { _cache.Add(_cacheFileId, handle.Offset, block, use == BlockUse.Scan); }
         return block;
     }
 
     // Returns a verified block for a sequential reader. It bypasses the cache, which would mostly miss.
-    public Block ReadSequential(BlockHandle handle, ReadAhead ahead)
+    public Block ReadSequential(BlockHandle handle, ReadAhead readAhead)
     {
-        if (ahead.TryRead(File, handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length), out ReadOnlySpan<byte> stored))
+        if (readAhead.TryRead(File, handle.Offset, StoredBlock.SizeOnDisk(Footer.Version, handle.Length), out ReadOnlySpan<byte> stored))
         {
-            BlockPool pool = _cache.PoolFor(_cacheFile, handle.Offset);
+            BlockPool pool = _cache.PoolFor(_cacheFileId, handle.Offset);
             Block block = pool.Rent(stored.Length);
             stored.CopyTo(block.Span);
-            if (StoredBlock.Open(ref block, Info.Number, handle, Footer.Version, pool) is null) { return block; }
+            if (StoredBlock.VerifyAndDecode(ref block, Info.Number, handle, Footer.Version, pool) is null)
+            {
+                return block;
+            }
+
             block.Release();
         }
 
@@ -157,34 +162,34 @@ internal sealed class TableFile : EngineFile
     }
 
     // Returns the value file that a pointer of this table refers to.
-    public ValueFile FileOf(ValuePointer pointer) => Values[IndexOf(pointer)];
+    public ValueFile ValueFileOf(ValuePointer pointer) => ReferencedValueFiles[ValueFileIndexOf(pointer)];
 
-    public int IndexOf(ValuePointer pointer)
+    public int ValueFileIndexOf(ValuePointer pointer)
     {
         int low = 0;
-        int high = Values.Length;
+        int high = ReferencedValueFiles.Length;
         while (low < high)
         {
             int middle = (low + high) / 2;
-            if (Values[middle].Number < pointer.File) { low = middle + 1; }
+            if (ReferencedValueFiles[middle].Number < pointer.File) { low = middle + 1; }
             else { high = middle; }
         }
 
-        return low < Values.Length && Values[low].Number == pointer.File
+        return low < ReferencedValueFiles.Length && ReferencedValueFiles[low].Number == pointer.File
             ? low
             : throw new CorruptFileException(Path, 0, $"a value is said to be in file {pointer.File:x16}, which the properties do not name");
     }
 
-    public bool IsCached(BlockHandle handle) => _cache.Contains(_cacheFile, handle.Offset);
+    public bool IsCached(BlockHandle handle) => _cache.Contains(_cacheFileId, handle.Offset);
 
     // Starts the disk read of a block that a reader will need.
     public void Prefetch(BlockHandle handle) =>
-        File.Prefetch(handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length));
+        File.Prefetch(handle.Offset, StoredBlock.SizeOnDisk(Footer.Version, handle.Length));
 
     // As ReadBlock, but it bypasses the block cache.
-    public Block ReadFromDisk(BlockHandle handle, string what)
+    public Block ReadFromDisk(BlockHandle handle, string description)
     {
-        return Read(handle, what, _cache.PoolFor(_cacheFile, handle.Offset));
+        return Read(handle, description, _cache.PoolFor(_cacheFileId, handle.Offset));
     }
 
     // Verifies the footer, properties, filter and index root on disk, and returns their size.
@@ -205,13 +210,13 @@ internal sealed class TableFile : EngineFile
 
     // One step of scrubbing: verifies data blocks from a key until the byte count reaches the limit. Returns the key at
     // which to resume, or null at the end. The first step also verifies the metadata blocks.
-    public override byte[]? Check(byte[] from, long limit, ref long bytes)
+    public override byte[]? VerifyPart(byte[] from, long limit, ref long bytes)
     {
         if (from.Length == 0) { bytes += CheckMetadata(); }
         var cursor = new TableCursor(BlockUse.Check);
         try
         {
-            cursor.On(this);
+            cursor.SetTable(this);
             for (cursor.Seek(from); cursor.IsValid; cursor.NextBlock())
             {
                 if (bytes >= limit) { return cursor.Key.ToArray(); }
@@ -227,39 +232,39 @@ internal sealed class TableFile : EngineFile
     }
 
     // Frees the filter and the index root while the engine is idle. The next read reloads them.
-    public override bool Rest()
+    public override bool CloseHandle()
     {
         _filter?.Release();
-        _root?.Release();
-        (_filter, _root) = (null, null);
-        return base.Rest();
+        _indexRoot?.Release();
+        (_filter, _indexRoot) = (null, null);
+        return base.CloseHandle();
     }
 
-    public override void DropCachedBlocks() => _cache.DropFile(_cacheFile);
+    public override void DropCachedBlocks() => _cache.DropFile(_cacheFileId);
 
-    protected override void ReleaseHeld()
+    protected override void ReleaseResources()
     {
         _filter?.Release();
-        _root?.Release();
-        foreach (ValueFile file in Values) { file.Release(); }
+        _indexRoot?.Release();
+        foreach (ValueFile file in ReferencedValueFiles) { file.Release(); }
     }
 
     // Returns the offset of the data block that a seek for the key would reach. It reads only the index.
-    public long OffsetOf(ReadOnlySpan<byte> key, TableCursor cursor) => cursor.On(this).TryLocate(key, out BlockHandle block) ? block.Offset : Footer.Index.Offset;
+    public long OffsetOf(ReadOnlySpan<byte> key, TableCursor cursor) => cursor.SetTable(this).TryLocate(key, out BlockHandle block) ? block.Offset : Footer.Index.Offset;
 
     // The index root divides the file into parts of about equal size. Returns their number, and how many end with a key
     // that passes the test.
-    public (int All, int Passing) CountRootEntries(KeyTest test)
+    public (int All, int Passing) CountRootEntries(KeyPredicate test)
     {
         var index = new BlockCursor();
-        Root.Acquire();
-        index.Reset(Root, Path, Footer.Index.Offset);
+        IndexRoot.Acquire();
+        index.Reset(IndexRoot, Path, Footer.Index.Offset);
         try
         {
             (int all, int passing) = (0, 0);
             for (index.SeekFirst(); index.IsValid; index.Next())
             {
-                if (!Info.MayHold(index.Key)) { continue; } // The part belongs to another engine.
+                if (!Info.IsInBounds(index.Key)) { continue; } // The part belongs to another engine.
                 all++;
                 if (test(index.Key)) { passing++; }
             }
@@ -288,38 +293,38 @@ internal sealed class TableFile : EngineFile
     }
 
     // Reloads a block that was dropped while the engine was idle.
-    private Block ReadAgain(ref Block? block, BlockHandle handle, string what)
+    private Block Reload(ref Block? block, BlockHandle handle, string description)
     {
-        using (Exclusive.Enter(Gate)) { return block ??= Read(handle, what, pool: null); }
+        using (LockScope.Enter(ReopenLock)) { return block ??= Read(handle, description, pool: null); }
     }
 
     // Reads directly into the block's final memory.
-    private Block Read(BlockHandle handle, string what, BlockPool? pool)
+    private Block Read(BlockHandle handle, string description, BlockPool? pool)
     {
-        try { return ReadOnce(handle, what, pool); }
+        try { return ReadOnce(handle, description, pool); }
         catch (CorruptFileException)
         {
             // A corrupt block forces the whole replica to be rebuilt, so read it again from disk first. A bit may have
             // flipped in transit or in the page cache.
-            File.ForgetCached(handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length));
-            return ReadOnce(handle, what, pool);
+            File.DropPageCache(handle.Offset, StoredBlock.SizeOnDisk(Footer.Version, handle.Length));
+            return ReadOnce(handle, description, pool);
         }
-        catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(handle.Offset, StoredBlock.BytesOf(Footer.Version, handle.Length)))
+        catch (DiskException error) when (error.Fault == DiskFault.Failed && IsUnreadable(handle.Offset, StoredBlock.SizeOnDisk(Footer.Version, handle.Length)))
         {
-            throw new CorruptFileException(Path, handle.Offset, $"{what} cannot be read ({refusal.Message})");
+            throw new CorruptFileException(Path, handle.Offset, $"{description} cannot be read ({error.Message})");
         }
     }
 
-    private Block ReadOnce(BlockHandle handle, string what, BlockPool? pool)
+    private Block ReadOnce(BlockHandle handle, string description, BlockPool? pool)
     {
-        int bytes = StoredBlock.BytesOf(Footer.Version, handle.Length);
+        int bytes = StoredBlock.SizeOnDisk(Footer.Version, handle.Length);
         Block block = pool?.Rent(bytes) ?? new Block(bytes);
         try
         {
             string? defect = File.Read(handle.Offset, block.Span) == bytes
-                ? StoredBlock.Open(ref block, Info.Number, handle, Footer.Version, pool)
+                ? StoredBlock.VerifyAndDecode(ref block, Info.Number, handle, Footer.Version, pool)
                 : "is cut short";
-            if (defect is not null) { throw new CorruptFileException(Path, handle.Offset, $"{what} {defect}"); }
+            if (defect is not null) { throw new CorruptFileException(Path, handle.Offset, $"{description} {defect}"); }
             block.StoredLength = handle.Length;
             return block;
         }

@@ -21,7 +21,7 @@ internal sealed record TableInfo(ulong Number, long Length, ulong Records, byte[
     public string Name => TableFormat.NameOf(Number);
 
     // Narrows the bounds, or returns null if nothing remains. An empty upper bound means no bound.
-    public TableInfo? Within(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
+    public TableInfo? ClipTo(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         byte[] smallest = lower.SequenceCompareTo(Smallest) > 0 ? lower.ToArray() : Smallest;
         byte[] end = !upper.IsEmpty && upper.SequenceCompareTo(End) < 0 ? upper.ToArray() : End;
@@ -33,7 +33,7 @@ internal sealed record TableInfo(ulong Number, long Length, ulong Records, byte[
     public bool Overlaps(ReadOnlySpan<byte> smallest, ReadOnlySpan<byte> end) =>
         Smallest.AsSpan().SequenceCompareTo(end) < 0 && smallest.SequenceCompareTo(End) < 0;
 
-    public bool MayHold(ReadOnlySpan<byte> key) => Smallest.AsSpan().SequenceCompareTo(key) <= 0 && key.SequenceCompareTo(End) < 0;
+    public bool IsInBounds(ReadOnlySpan<byte> key) => Smallest.AsSpan().SequenceCompareTo(key) <= 0 && key.SequenceCompareTo(End) < 0;
 }
 
 /// <summary>The location of a block. The length excludes the trailer.</summary>
@@ -97,18 +97,19 @@ internal readonly record struct TableFooter(BlockHandle Filter, BlockHandle Prop
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[48..]);
-        if (version is < TableFormat.PlainVersion or > TableFormat.HeadsVersion)
+        if (version is < TableFormat.PlainVersion or > TableFormat.ValueHeadsVersion)
         {
-            return $"format version {version} is not known, only {TableFormat.PlainVersion} to {TableFormat.HeadsVersion}";
+            return $"format version {version} is not known, only {TableFormat.PlainVersion} to {TableFormat.ValueHeadsVersion}";
         }
 
-        ulong named = BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]);
-        if (named != number) { return $"this is file {named:x16}, expected {number:x16}"; }
+        ulong storedNumber = BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]);
+        if (storedNumber != number) { return $"this is file {storedNumber:x16}, expected {number:x16}"; }
 
         long limit = fileLength - Bytes;
         uint depth = BinaryPrimitives.ReadUInt32LittleEndian(bytes[36..]);
-        if (!Handle(bytes, limit, out BlockHandle filter) || !Handle(bytes[12..], limit, out BlockHandle properties)
-            || !Handle(bytes[24..], limit, out BlockHandle index) || depth is < 1 or > TableFormat.MaxIndexDepth)
+        if (!TryReadHandle(bytes, limit, out BlockHandle filter)
+            || !TryReadHandle(bytes[12..], limit, out BlockHandle properties)
+            || !TryReadHandle(bytes[24..], limit, out BlockHandle index) || depth is < 1 or > TableFormat.MaxIndexDepth)
         {
             return "the footer points outside of the file";
         }
@@ -117,7 +118,7 @@ internal readonly record struct TableFooter(BlockHandle Filter, BlockHandle Prop
         return null;
     }
 
-    private static bool Handle(ReadOnlySpan<byte> bytes, long limit, out BlockHandle handle)
+    private static bool TryReadHandle(ReadOnlySpan<byte> bytes, long limit, out BlockHandle handle)
     {
         ulong offset = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
@@ -143,10 +144,10 @@ internal sealed record TableProperties(
 {
     // The latest logical write time, such as an MVCC revision, that the state machine has encoded in its keys, or
     // ulong.MaxValue if that is unknown.
-    public ulong Newest { get; init; } = ulong.MaxValue;
+    public ulong MaxWriteTime { get; init; } = ulong.MaxValue;
 
     // The value files (blob files) that it points into, sorted by number.
-    public ValueUse[] Values { get; init; } = [];
+    public ValueFileUsage[] Values { get; init; } = [];
 
     // Returns the inclusive lower and the exclusive upper bound of the keys and range tombstones.
     public (byte[] Smallest, byte[] End) Bounds()
@@ -167,11 +168,11 @@ internal sealed record TableProperties(
         writer.VarUInt(ValueBytes);
         writer.Bytes(Smallest);
         writer.Bytes(Largest);
-        if (version >= TableFormat.RangesVersion) { Ranges.Write(writer); }
-        if (version >= TableFormat.TimesVersion) { writer.VarUInt(Newest); }
-        if (version < TableFormat.ValuesVersion) { return; }
+        if (version >= TableFormat.RangeTombstonesVersion) { Ranges.Write(writer); }
+        if (version >= TableFormat.WriteTimeVersion) { writer.VarUInt(MaxWriteTime); }
+        if (version < TableFormat.ValuePointersVersion) { return; }
         writer.VarUInt((ulong)Values.Length);
-        foreach (ValueUse use in Values) { use.Write(writer); }
+        foreach (ValueFileUsage use in Values) { use.Write(writer); }
     }
 
     public static TableProperties? TryRead(ReadOnlySpan<byte> bytes, uint version)
@@ -180,9 +181,9 @@ internal sealed record TableProperties(
         TableProperties? properties = new(
             reader.VarUInt(), reader.VarUInt(), reader.VarUInt(), reader.VarUInt(), reader.VarUInt(),
             reader.Bytes().ToArray(), reader.Bytes().ToArray(), KeyRanges.None);
-        if (version >= TableFormat.RangesVersion) { properties = KeyRanges.TryRead(ref reader) is { } ranges ? properties with { Ranges = ranges } : null; }
-        if (version >= TableFormat.TimesVersion && properties is not null) { properties = properties with { Newest = reader.VarUInt() }; }
-        if (version >= TableFormat.ValuesVersion && properties is not null) { properties = ValueUse.TryRead(ref reader) is { } values ? properties with { Values = values } : null; }
+        if (version >= TableFormat.RangeTombstonesVersion) { properties = KeyRanges.TryRead(ref reader) is { } ranges ? properties with { Ranges = ranges } : null; }
+        if (version >= TableFormat.WriteTimeVersion && properties is not null) { properties = properties with { MaxWriteTime = reader.VarUInt() }; }
+        if (version >= TableFormat.ValuePointersVersion && properties is not null) { properties = ValueFileUsage.TryRead(ref reader) is { } values ? properties with { Values = values } : null; }
         return reader.AtEnd ? properties : null;
     }
 }
@@ -192,11 +193,11 @@ internal static class TableFormat
 {
     public const ulong Magic = 0x315453534D4C5251; // "QRLMSST1"
     public const uint PlainVersion = 1;  // No block is compressed.
-    public const uint MarkedVersion = 2; // Each block has a byte that says whether it is compressed.
-    public const uint RangesVersion = 3; // Adds range tombstones.
-    public const uint TimesVersion = 4;  // Adds TableProperties.MaxWriteTime.
-    public const uint ValuesVersion = 5; // Adds pointers into value files.
-    public const uint HeadsVersion = 6;  // Adds pointers that are followed by the value's first bytes.
+    public const uint CompressionVersion = 2; // Each block has a byte that says whether it is compressed.
+    public const uint RangeTombstonesVersion = 3; // Adds range tombstones.
+    public const uint WriteTimeVersion = 4;  // Adds TableProperties.MaxWriteTime.
+    public const uint ValuePointersVersion = 5; // Adds pointers into value files.
+    public const uint ValueHeadsVersion = 6;  // Adds pointers that are followed by the value's first bytes.
     public const int MaxIndexDepth = 32; // A level has at most half as many blocks as the one below.
     public const string Extension = ".sst";
 
@@ -204,9 +205,9 @@ internal static class TableFormat
 
     public static string NameOf(ulong number) => $"{number:x16}{Extension}";
 
-    public static bool IsName(string name) => IsNumber(name, Extension);
+    public static bool IsTableFileName(string name) => IsNumberedFileName(name, Extension);
 
-    public static bool IsNumber(string name, string extension) =>
+    public static bool IsNumberedFileName(string name, string extension) =>
         name.Length == 16 + extension.Length && name.EndsWith(extension, StringComparison.Ordinal)
         && !name.AsSpan(0, 16).ContainsAnyExcept(HexDigits);
 }

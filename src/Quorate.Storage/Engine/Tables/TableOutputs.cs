@@ -11,29 +11,30 @@ namespace Quorate.Storage.Engine;
 /// output ends after a long streak, because new writes are unlikely to fall into it, so later compactions can skip it
 /// (<see cref="UntouchedFiles"/>).
 /// </summary>
-internal sealed class TableOutputs(EngineContext context, int level, ulong firstNumber, int reserved) : IDisposable
+internal sealed class TableOutputs(EngineContext context, int level, ulong firstNumber, int reservedNumbers)
+    : IDisposable
 {
     // The value files that the outputs may point into.
-    private readonly ValueFiles _values = new(context.Files, context.Directory);
+    private readonly ValueFiles _valueFiles = new(context.Files, context.Directory);
     private TableWriter? _writer;
     private ValueWriter? _valueWriter;
-    private byte[] _from = []; // The lower bound of the current output.
-    private int _passed; // How many of the skipped files lie before that key.
-    private long _streak; // The number of records of the current streak in the current output.
-    private bool _isLower; // The current record comes from the lower level.
+    private byte[] _outputLowerBound = []; // The lower bound of the current output.
+    private int _skippedPassed; // How many of the skipped files lie before that key.
+    private long _streakLength; // The number of records of the current streak in the current output.
+    private bool _isFromLowerLevel; // The current record comes from the lower level.
 
     // Files of the target level that the compaction does not rewrite, in key order. No output may span one, so each
     // needs a reserved number.
-    public ImmutableArray<TableFile> Skipped { get; init; } = [];
+    public ImmutableArray<TableFile> SkippedTables { get; init; } = [];
 
     // The sorted numbers of the value files that are being garbage collected. Their values are copied to new files.
-    public ImmutableArray<ulong> Evacuated { get; set; } = [];
+    public ImmutableArray<ulong> ValueFilesToRewrite { get; set; } = [];
 
     // After a streak of this many records, a file ends before the next record of the lower level.
     public long MaxStreak { get; init; } = long.MaxValue;
 
     // The range tombstones to write. Each output gets the part within its bounds.
-    public KeyRanges Ranges { get; set; } = KeyRanges.None;
+    public KeyRanges RangeTombstones { get; set; } = KeyRanges.None;
 
     // How many of the reserved numbers are in use. If the job fails, the files with those numbers are deleted.
     public int UsedNumbers { get; private set; }
@@ -46,30 +47,34 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     public long Bytes { get; private set; }
 
     // Without a spare number, the current output grows beyond its target size.
-    private bool HasSpareNumber => UsedNumbers + Skipped.Length - _passed < reserved;
+    private bool HasSpareNumber => UsedNumbers + SkippedTables.Length - _skippedPassed < reservedNumbers;
 
     // Registers an existing value file that added records may point into.
-    public void AddSource(ValueFile file) => _values.Add(file);
+    public void AddValueFile(ValueFile file) => _valueFiles.Add(file);
 
     // Called for each record that a compaction reads. A return to the lower level starts a new streak, unless the
     // current one is already long enough to end the output.
-    public void NoteSource(bool isLower)
+    public void TrackInputLevel(bool isFromLowerLevel)
     {
-        if (isLower && !_isLower && _streak < MaxStreak) { _streak = 0; }
-        _isLower = isLower;
+        if (isFromLowerLevel && !_isFromLowerLevel && _streakLength < MaxStreak) { _streakLength = 0; }
+        _isFromLowerLevel = isFromLowerLevel;
     }
 
     // Writes the cursor's current record, or a tombstone in its place.
-    public void Add(SourceCursor record, bool isDeleted, long endAtBytes = long.MaxValue)
+    public void Add(SourceCursor record, bool isDeleted, long targetFileBytes = long.MaxValue)
     {
         ReadOnlySpan<byte> key = record.Key;
         if (isDeleted || record.IsTombstone)
         {
-            if (!Ranges.Contains(key)) { TableFor(key, endAtBytes).Add(key, default, isTombstone: true); }
+            if (!RangeTombstones.Contains(key))
+            {
+                GetTableWriter(key, targetFileBytes).Add(key, default, isTombstone: true);
+            }
+
             return;
         }
 
-        TableWriter table = TableFor(key, endAtBytes);
+        TableWriter table = GetTableWriter(key, targetFileBytes);
         ValuePointer pointer = record.Pointer;
         if (pointer.IsNone)
         {
@@ -77,10 +82,10 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
             return;
         }
 
-        if (Evacuated.AsSpan().BinarySearch(pointer.File) >= 0)
+        if (ValueFilesToRewrite.AsSpan().BinarySearch(pointer.File) >= 0)
         {
             ulong? hash = pointer.IsCompressed && context.HashesValues ? record.ValueHash : null;
-            pointer = OpenValues().Add(record.StoredValue, hash) with { LargeLength = pointer.LargeLength };
+            pointer = GetValueWriter().Add(record.StoredValue, hash) with { LargeLength = pointer.LargeLength };
         }
 
         table.Add(key, pointer, record.Head.Bytes);
@@ -90,23 +95,23 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     {
         // A large value goes to a value file, and the table keeps its first bytes. A bulk value, whose key the state
         // machine has marked for separation, goes there without leaving any bytes in the table.
-        if (context.HeadLength(key, value) is { } head && head < value.Length)
+        if (context.HeadLength(key, value) is { } headLength && headLength < value.Length)
         {
             bool compresses = context.Options.CompressFromLevel < TableSet.LevelCount;
-            ValuePointer pointer = compresses ? OpenValues().AddCompressed(value) : OpenValues().Add(value);
-            table.Add(key, pointer with { LargeLength = value.Length }, value[..head]);
+            ValuePointer pointer = compresses ? GetValueWriter().AddCompressed(value) : GetValueWriter().Add(value);
+            table.Add(key, pointer with { LargeLength = value.Length }, value[..headLength]);
         }
-        else if (context.IsBulk(key, value)) { table.Add(key, OpenValues().Add(value), head: default); }
+        else if (context.IsBulk(key, value)) { table.Add(key, GetValueWriter().Add(value), head: default); }
         else { table.Add(key, value, isTombstone: false); }
     }
 
     // Value files stay small, because garbage collecting one needs free space for a copy of its live values, even on a
     // nearly full disk.
-    private ValueWriter OpenValues()
+    private ValueWriter GetValueWriter()
     {
         if (_valueWriter?.Bytes >= context.Options.FileBytes && HasSpareNumber)
         {
-            EndValues();
+            FinishValueFile();
             UsedNumbers++;
         }
 
@@ -114,37 +119,39 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
             new(context.Files, context.Directory, firstNumber + (ulong)UsedNumbers - 1, context.HashesValues);
     }
 
-    private void EndValues()
+    private void FinishValueFile()
     {
         if (_valueWriter is null) { return; }
         long length = _valueWriter.Finish();
         _valueWriter.Dispose();
-        Bytes += _values.Open(_valueWriter.Number, length).Length;
+        Bytes += _valueFiles.Open(_valueWriter.Number, length).Length;
         _valueWriter = null;
     }
 
-    private TableWriter TableFor(ReadOnlySpan<byte> key, long endAtBytes)
+    private TableWriter GetTableWriter(ReadOnlySpan<byte> key, long targetFileBytes)
     {
         if (context.Options.ChecksKeyOrder) { CheckOrder(key); }
-        while (_passed < Skipped.Length && key.SequenceCompareTo(Skipped[_passed].Info.Smallest) >= 0)
+        while (_skippedPassed < SkippedTables.Length
+            && key.SequenceCompareTo(SkippedTables[_skippedPassed].Info.Smallest) >= 0)
         {
-            TableInfo skipped = Skipped[_passed++].Info;
-            Invariant.Holds(!skipped.MayHold(key), $"a record lies within the skipped table {skipped.Number}");
-            EndBefore(skipped.End);
+            TableInfo skipped = SkippedTables[_skippedPassed++].Info;
+            Invariant.Holds(!skipped.IsInBounds(key), $"a record lies within the skipped table {skipped.Number}");
+            FinishOutputBefore(skipped.End);
         }
 
-        bool isFull = _writer is not null && (_writer.Size >= endAtBytes || (_isLower && _streak >= MaxStreak));
-        if (isFull && HasSpareNumber && MayEndBefore(key, endAtBytes)) { EndBefore(key); }
-        _streak++;
-        return _writer ??= Begin();
+        bool isFull = _writer is not null
+            && (_writer.SizeForSplitting >= targetFileBytes || (_isFromLowerLevel && _streakLength >= MaxStreak));
+        if (isFull && HasSpareNumber && CanSplitBefore(key, targetFileBytes)) { FinishOutputBefore(key); }
+        _streakLength++;
+        return _writer ??= StartTable();
     }
 
     public void Finish()
     {
-        while (_passed < Skipped.Length) { EndBefore(Skipped[_passed++].Info.End); }
-        EndBefore(default);
+        while (_skippedPassed < SkippedTables.Length) { FinishOutputBefore(SkippedTables[_skippedPassed++].Info.End); }
+        FinishOutputBefore(default);
         if (UsedNumbers > 0) { context.Files.SyncDirectory(context.Directory); }
-        _values.Dispose();
+        _valueFiles.Dispose();
     }
 
     // After a failure: closes what is open. The files are deleted by another job.
@@ -154,49 +161,51 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         _writer = null;
         _valueWriter?.Dispose();
         _valueWriter = null;
-        _values.Dispose();
+        _valueFiles.Dispose();
         foreach (TableFile table in Tables) { table.Release(); }
         Tables.Clear();
     }
 
     // True if the output may end before this key. Records with the same Bloom filter prefix stay in one file, up to
     // four times the size limit, because a compaction filter can drop more when it sees them all.
-    private bool MayEndBefore(ReadOnlySpan<byte> key, long endAtBytes) =>
-        _writer!.Size / 4 >= endAtBytes
-        || (_isLower && _streak / 4 >= MaxStreak)
+    private bool CanSplitBefore(ReadOnlySpan<byte> key, long targetFileBytes) =>
+        _writer!.SizeForSplitting / 4 >= targetFileBytes
+        || (_isFromLowerLevel && _streakLength / 4 >= MaxStreak)
         || !key.StartsWith(EngineFiles.FilterPrefix(context.Keys.FilterPrefixLength, _writer.LastKey));
 
-    private TableWriter Begin()
+    private TableWriter StartTable()
     {
         Invariant.Holds(
-            UsedNumbers < reserved, $"a job needs more than its {reserved} file numbers from {firstNumber}");
+            UsedNumbers < reservedNumbers,
+            $"a job needs more than its {reservedNumbers} file numbers from {firstNumber}");
         return new(
             context.Files, context.Directory, firstNumber + (ulong)UsedNumbers++, context.Options, context.Keys, level,
-            mayHaveMore: !Ranges.IsEmpty || context.Keys.IsBulk is not null || context.SeparatesLargeValues
-                || _values.All.Any());
+            mayHaveRangesOrPointers: !RangeTombstones.IsEmpty || context.Keys.IsBulk is not null
+                || context.SeparatesLargeValues
+                || _valueFiles.All.Any());
     }
 
     private void CheckOrder(ReadOnlySpan<byte> key) => Invariant.Holds(
-        _writer is null ? key.SequenceCompareTo(_from) >= 0 : key.SequenceCompareTo(_writer.LastKey) > 0,
+        _writer is null ? key.SequenceCompareTo(_outputLowerBound) >= 0 : key.SequenceCompareTo(_writer.LastKey) > 0,
         $"key {Convert.ToHexString(key)} is out of order in level {level}");
 
     // Writes the records and range tombstones before a key that are in no finished file yet. An empty key means all.
-    private void EndBefore(ReadOnlySpan<byte> key)
+    private void FinishOutputBefore(ReadOnlySpan<byte> key)
     {
-        KeyRanges ranges = Ranges.Within(_from, key);
-        if (!ranges.IsEmpty) { _writer ??= Begin(); }
-        if (_writer is not null) { EndFile(ranges); }
-        _from = key.ToArray();
-        _streak = 0;
+        KeyRanges ranges = RangeTombstones.Within(_outputLowerBound, key);
+        if (!ranges.IsEmpty) { _writer ??= StartTable(); }
+        if (_writer is not null) { FinishTable(ranges); }
+        _outputLowerBound = key.ToArray();
+        _streakLength = 0;
     }
 
-    private void EndFile(KeyRanges ranges)
+    private void FinishTable(KeyRanges ranges)
     {
-        EndValues();
-        TableInfo info = _writer!.Finish(ranges, _values);
+        FinishValueFile();
+        TableInfo info = _writer!.Finish(ranges, _valueFiles);
         _writer.Dispose();
         _writer = null;
-        Tables.Add(context.OpenTable(info, _values));
+        Tables.Add(context.OpenTable(info, _valueFiles));
         Bytes += info.Length;
     }
 }

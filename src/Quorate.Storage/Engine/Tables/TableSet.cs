@@ -9,13 +9,13 @@ namespace Quorate.Storage.Engine;
 /// of a key, the one in the higher level (the lower number) is newer. Large values may be stored in value files (blob
 /// files), to which the tables point.
 /// </summary>
-internal sealed class TableSet : Shared
+internal sealed class TableSet : RefCounted
 {
     public const int LevelCount = 7; // With default options, the bottom level can hold 64 MiB * 10^5.
     public const int Bottom = LevelCount - 1;
 
     private readonly long[] _bytes = new long[LevelCount];
-    private readonly long[] _weights = new long[LevelCount];
+    private readonly long[] _compensatedBytes = new long[LevelCount];
     private readonly long _bottomRecordBytes; // The average size of a record in the bottom level.
 
     // Takes a reference on every table, which holds its value files.
@@ -28,7 +28,7 @@ internal sealed class TableSet : Shared
             foreach (TableFile table in levels[level])
             {
                 table.Acquire();
-                _bytes[level] += table.LevelBytes;
+                _bytes[level] += table.CompactionBytes;
                 Bytes += table.Bytes;
                 ValueBytes += table.ValueBytes;
                 HasLargeValues |= table.HasLargeValues;
@@ -37,14 +37,18 @@ internal sealed class TableSet : Shared
         }
 
         _bottomRecordBytes = levels[Bottom].IsEmpty ? 0 : _bytes[Bottom] / levels[Bottom].Sum(static table => (long)table.Info.Records);
-        for (int level = 1; level < Bottom; level++) { _weights[level] = levels[level].Sum(table => WeightOf(table)); }
+        for (int level = 1; level < Bottom; level++)
+        {
+            _compensatedBytes[level] = levels[level].Sum(table => CompensatedBytesOf(table));
+        }
+
         ImmutableArray<ImmutableArray<TableFile>> level0 = RunsOf(levels[0]);
         Level0Runs = level0.Length;
         Runs = [.. level0, .. levels.Skip(1).Where(static level => !level.IsEmpty)];
-        Ranges = [.. Runs.Select(RangesOf)];
-        NewestFrom = [.. Runs.Select((_, first) => Runs.Skip(first).Max(static run => run.Max(static table => table.Properties.Newest)))];
-        RangeHull = Ranges.Aggregate(KeyRanges.None, static (hull, ranges) => ranges.IsEmpty ? hull : hull.HullWith(ranges[0].Lower, ranges[^1].Upper));
-        Hidden = RangeHull.IsEmpty ? [] : FindHidden();
+        RangeTombstones = [.. Runs.Select(RangeTombstonesOf)];
+        MaxWriteTimeFrom = [.. Runs.Select((_, first) => Runs.Skip(first).Max(static run => run.Max(static table => table.Properties.MaxWriteTime)))];
+        RangeTombstoneSpan = RangeTombstones.Aggregate(KeyRanges.None, static (span, ranges) => ranges.IsEmpty ? span : span.BoundingRangeWith(ranges[0].Lower, ranges[^1].Upper));
+        Hidden = RangeTombstoneSpan.IsEmpty ? [] : FindRangeDeletedFiles();
     }
 
     public ImmutableArray<ImmutableArray<TableFile>> Levels { get; }
@@ -54,29 +58,29 @@ internal sealed class TableSet : Shared
     public ImmutableArray<ImmutableArray<TableFile>> Runs { get; }
 
     // For each run, the latest logical write time (such as an MVCC revision) of a key in that run or an older one.
-    public ImmutableArray<ulong> NewestFrom { get; }
+    public ImmutableArray<ulong> MaxWriteTimeFrom { get; }
 
     // For each run, its range tombstones, which hide the records of older runs.
-    public ImmutableArray<KeyRanges> Ranges { get; }
+    public ImmutableArray<KeyRanges> RangeTombstones { get; }
 
     // One range that covers all range tombstones, so that most reads need no search.
-    public KeyRanges RangeHull { get; }
+    public KeyRanges RangeTombstoneSpan { get; }
 
     public LiveValues Values { get; }
 
     // The bytes in value files that newer range tombstones cover. AnalyzeForCompaction sets it.
-    public long HiddenValueBytes { get; private set; }
+    public long RangeDeletedValueBytes { get; private set; }
 
     // True if those bytes justify a compaction: they exceed an eighth of the value files, and four times the size of
     // the tables that it might rewrite.
-    public bool HidesValues => HiddenValueBytes > Math.Max(Values.Bytes / 8, 4 * Bytes);
+    public bool HasManyRangeDeletedValues => RangeDeletedValueBytes > Math.Max(Values.Bytes / 8, 4 * Bytes);
 
     // Adjacent bottom files that newer range tombstones mostly cover. AnalyzeForCompaction sets it.
-    public ImmutableArray<TableFile> MostlyHidden { get; private set; } = [];
+    public ImmutableArray<TableFile> MostlyRangeDeletedFiles { get; private set; } = [];
 
     // The files that a compaction of level 0 need not rewrite, because no newer key falls into them.
     // AnalyzeForCompaction sets it.
-    public ImmutableArray<TableFile> Untouched { get; private set; } = [];
+    public ImmutableArray<TableFile> SkippableFiles { get; private set; } = [];
 
     // The files that newer range tombstones cover entirely.
     public ImmutableArray<TableFile> Hidden { get; }
@@ -96,43 +100,43 @@ internal sealed class TableSet : Shared
     public long Records { get; }
 
     // True if no other set, and no job, holds a reference to any of its tables.
-    public bool IsSoleHolder => Levels.All(static level => level.All(static table => table.IsHeldBy(1)));
+    public bool IsSoleOwner => Levels.All(static level => level.All(static table => table.HasRefCount(1)));
 
     // Reopens the files that CloseFiles has closed.
-    public void Wake()
+    public void ReopenFiles()
     {
-        foreach (EngineFile file in Levels.SelectMany(static level => level).Concat<EngineFile>(Values.Files)) { file.Wake(); }
+        foreach (EngineFile file in Levels.SelectMany(static level => level).Concat<EngineFile>(Values.Files)) { file.EnsureOpen(); }
     }
 
     // Closes all files until their next read. Returns true if any was open.
-    public bool Rest()
+    public bool CloseFiles()
     {
-        bool wereOpen = Values.Rest();
+        bool wereOpen = Values.CloseHandles();
         foreach (ImmutableArray<TableFile> level in Levels)
         {
-            foreach (TableFile table in level) { wereOpen |= table.Rest(); }
+            foreach (TableFile table in level) { wereOpen |= table.CloseHandle(); }
         }
 
         return wereOpen;
     }
 
     // True if no level below has files.
-    public bool IsLowest(int level) => Levels.Skip(level + 1).All(static below => below.IsEmpty);
+    public bool IsBottommost(int level) => Levels.Skip(level + 1).All(static below => below.IsEmpty);
 
     // The sum of TableFile.CompactionBytes.
     public long BytesOf(int level) => _bytes[level];
 
     // The compensated size: if most records are tombstones, it adds an estimate of the space that they will free. By
     // its own size, such a file would wait too long for a compaction.
-    public long WeightOf(TableFile table) =>
-        table.LevelBytes
+    public long CompensatedBytesOf(TableFile table) =>
+        table.CompactionBytes
         + (Math.Max(0, (2 * (long)table.Properties.Tombstones) - (long)table.Info.Records) * _bottomRecordBytes);
 
     // The compensated size of a level. It is 0 for level 0 and the bottom.
-    public long WeightOf(int level) => _weights[level];
+    public long CompensatedBytesOf(int level) => _compensatedBytes[level];
 
     // Returns the index of the first file in a sorted level that ends after the key.
-    public static int FirstNotBefore(ImmutableArray<TableFile> level, ReadOnlySpan<byte> key)
+    public static int FindFile(ImmutableArray<TableFile> level, ReadOnlySpan<byte> key)
     {
         int low = 0;
         int high = level.Length;
@@ -167,9 +171,9 @@ internal sealed class TableSet : Shared
     // Computes the inputs of the compaction picker that require reading files. It must run before the set is shared.
     public void AnalyzeForCompaction(EngineOptions options)
     {
-        HiddenValueBytes = HiddenValues.Estimate(this);
-        MostlyHidden = HiddenRecords.Find(this, options.FileBytes / 4);
-        Untouched = UntouchedFiles.Find(this, options);
+        RangeDeletedValueBytes = RangeDeletedValues.Estimate(this);
+        MostlyRangeDeletedFiles = RangeDeletedFiles.Find(this, options.FileBytes / 4);
+        SkippableFiles = UntouchedFiles.Find(this, options);
     }
 
     // Returns a new set, which the caller owns. It does not mark the removed files as obsolete.
@@ -206,19 +210,19 @@ internal sealed class TableSet : Shared
     }
 
     // The files must be sorted and disjoint.
-    public static KeyRanges RangesOf(ImmutableArray<TableFile> files) => KeyRanges.Join(files.Select(static file => file.Ranges));
+    public static KeyRanges RangeTombstonesOf(ImmutableArray<TableFile> files) => KeyRanges.Join(files.Select(static file => file.RangeTombstones));
 
-    private ImmutableArray<TableFile> FindHidden()
+    private ImmutableArray<TableFile> FindRangeDeletedFiles()
     {
-        var hidden = new List<TableFile>();
-        KeyRanges above = KeyRanges.None;
+        var covered = new List<TableFile>();
+        KeyRanges newerTombstones = KeyRanges.None;
         for (int run = 0; run < Runs.Length; run++)
         {
-            if (!above.IsEmpty) { hidden.AddRange(Runs[run].Where(file => above.Cover(file.Info.Smallest, file.Info.End))); }
-            above = above.Union(Ranges[run]);
+            if (!newerTombstones.IsEmpty) { covered.AddRange(Runs[run].Where(file => newerTombstones.Covers(file.Info.Smallest, file.Info.End))); }
+            newerTombstones = newerTombstones.Union(RangeTombstones[run]);
         }
 
-        return [.. hidden];
+        return [.. covered];
     }
 
     private static ImmutableArray<TableFile> Sorted(List<TableFile> files)
@@ -239,14 +243,14 @@ internal sealed class TableSet : Shared
 /// <summary>Iterates over the files of a sorted run as one source.</summary>
 /// <param name="tables">The files.</param>
 /// <param name="use">The purpose of its block reads.</param>
-/// <param name="deleted">The run's range tombstones, which hide the records of older sources.</param>
-internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRanges deleted) : SourceCursor
+/// <param name="rangeTombstones">The run's range tombstones, which hide the records of older sources.</param>
+internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRanges rangeTombstones) : SourceCursor
 {
     private readonly TableCursor _cursor = new(use);
-    private int _at = -1;
-    private int _near; // The search hint for the range tombstones.
+    private int _fileIndex = -1;
+    private int _searchHint; // The search hint for the range tombstones.
 
-    public override bool IsValid => _at >= 0 && _cursor.IsValid;
+    public override bool IsValid => _fileIndex >= 0 && _cursor.IsValid;
 
     public override ReadOnlySpan<byte> Key => _cursor.Key;
 
@@ -264,27 +268,31 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
 
     public override void SeekFirst()
     {
-        if (To(0)) { _cursor.SeekFirst(); }
+        if (TryMoveToFile(0)) { _cursor.SeekFirst(); }
         SkipEmptyForward();
     }
 
     public override void SeekLast()
     {
-        if (To(tables.Length - 1)) { _cursor.SeekLast(); }
+        if (TryMoveToFile(tables.Length - 1)) { _cursor.SeekLast(); }
         SkipEmptyBackward();
     }
 
     public override void Seek(ReadOnlySpan<byte> key)
     {
-        if (To(TableSet.FirstNotBefore(tables, key))) { _cursor.Seek(key); }
+        if (TryMoveToFile(TableSet.FindFile(tables, key))) { _cursor.Seek(key); }
         SkipEmptyForward();
     }
 
     public override void SeekBefore(ReadOnlySpan<byte> key)
     {
-        int at = TableSet.FirstNotBefore(tables, key);
-        if (at == tables.Length || tables[at].Info.Smallest.AsSpan().SequenceCompareTo(key) >= 0) { at--; }
-        if (To(at)) { _cursor.SeekBefore(key); }
+        int fileIndex = TableSet.FindFile(tables, key);
+        if (fileIndex == tables.Length || tables[fileIndex].Info.Smallest.AsSpan().SequenceCompareTo(key) >= 0)
+        {
+            fileIndex--;
+        }
+
+        if (TryMoveToFile(fileIndex)) { _cursor.SeekBefore(key); }
         SkipEmptyBackward();
     }
 
@@ -300,41 +308,41 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
         SkipEmptyBackward();
     }
 
-    public override bool HidesOlder => !deleted.IsEmpty;
+    public override bool HasRangeTombstones => !rangeTombstones.IsEmpty;
 
-    public override bool TrySkipRange(SourceCursor older, bool isForward)
+    public override bool TrySkipCoveredRange(SourceCursor older, bool isForward)
     {
-        int range = deleted.Find(older.Key, ref _near);
+        int range = rangeTombstones.Find(older.Key, ref _searchHint);
         if (range < 0) { return false; }
-        if (isForward) { older.Seek(deleted[range].Upper); }
-        else { older.SeekBefore(deleted[range].Lower); }
+        if (isForward) { older.Seek(rangeTombstones[range].Upper); }
+        else { older.SeekBefore(rangeTombstones[range].Lower); }
         return true;
     }
 
     public override void Release()
     {
-        _at = -1;
+        _fileIndex = -1;
         _cursor.Release();
     }
 
-    /// <inheritdoc cref="TableCursor.TakeDamagedEnd"/>
-    protected byte[]? TakeDamagedEnd() => _cursor.TakeDamagedEnd();
+    /// <inheritdoc cref="TableCursor.TakeDamagedBlockLastKey"/>
+    protected byte[]? TakeDamagedEnd() => _cursor.TakeDamagedBlockLastKey();
 
     // A file may have no record on this side of the key, because of a range tombstone at its edge or a shard split.
     private void SkipEmptyForward()
     {
-        while (_at >= 0 && !_cursor.IsValid && To(_at + 1)) { _cursor.SeekFirst(); }
+        while (_fileIndex >= 0 && !_cursor.IsValid && TryMoveToFile(_fileIndex + 1)) { _cursor.SeekFirst(); }
     }
 
     private void SkipEmptyBackward()
     {
-        while (_at >= 0 && !_cursor.IsValid && To(_at - 1)) { _cursor.SeekLast(); }
+        while (_fileIndex >= 0 && !_cursor.IsValid && TryMoveToFile(_fileIndex - 1)) { _cursor.SeekLast(); }
     }
 
-    private bool To(int at)
+    private bool TryMoveToFile(int fileIndex)
     {
-        _at = at < tables.Length ? at : -1;
-        if (_at >= 0) { _cursor.On(tables[_at]); }
-        return _at >= 0;
+        _fileIndex = fileIndex < tables.Length ? fileIndex : -1;
+        if (_fileIndex >= 0) { _cursor.SetTable(tables[_fileIndex]); }
+        return _fileIndex >= 0;
     }
 }

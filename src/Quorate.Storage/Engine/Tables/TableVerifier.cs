@@ -18,38 +18,38 @@ internal static class TableVerifier
 
     private static void Verify(TableFile table, TableCursor cursor)
     {
-        var last = new ByteWriter();
+        var lastKey = new ByteWriter();
         ulong records = 0;
         ulong tombstones = 0;
         ulong keyBytes = 0;
         ulong valueBytes = 0;
-        var uses = new SortedDictionary<ulong, (long Values, long Bytes)>();
-        cursor.On(table).SeekFirst();
+        var valueFileUses = new SortedDictionary<ulong, (long Values, long Bytes)>();
+        cursor.SetTable(table).SeekFirst();
         for (; cursor.IsValid; cursor.Next())
         {
             bool isAscending = records == 0
                 ? cursor.Key.SequenceEqual(table.Properties.Smallest)
-                : cursor.Key.SequenceCompareTo(last.Written) > 0;
+                : cursor.Key.SequenceCompareTo(lastKey.Written) > 0;
             if (!isAscending) { throw new CorruptFileException(table.Path, 0, $"record {records} is out of order"); }
-            last.Clear();
-            last.Raw(cursor.Key);
+            lastKey.Clear();
+            lastKey.Raw(cursor.Key);
             records++;
             keyBytes += (ulong)cursor.Key.Length;
             ValuePointer pointer = cursor.Pointer;
             valueBytes += (ulong)cursor.Head.Length;
             if (!pointer.IsNone)
             {
-                (long values, long bytes) = uses.GetValueOrDefault(pointer.File);
-                uses[pointer.File] = (values + 1, bytes + pointer.StoredBytes);
+                (long values, long bytes) = valueFileUses.GetValueOrDefault(pointer.File);
+                valueFileUses[pointer.File] = (values + 1, bytes + pointer.StoredBytes);
             }
 
             if (cursor.IsTombstone) { tombstones++; }
         }
 
-        TableProperties stated = table.Properties;
-        if (records != stated.Records || tombstones != stated.Tombstones || keyBytes != stated.KeyBytes || valueBytes != stated.ValueBytes
-            || !last.Written.SequenceEqual(stated.Largest)
-            || !stated.Values.Select(static use => (use.File, (use.Values, use.Bytes))).SequenceEqual(uses.Select(static use => (use.Key, use.Value))))
+        TableProperties expected = table.Properties;
+        if (records != expected.Records || tombstones != expected.Tombstones || keyBytes != expected.KeyBytes || valueBytes != expected.ValueBytes
+            || !lastKey.Written.SequenceEqual(expected.Largest)
+            || !expected.Values.Select(static use => (use.File, (use.Values, use.Bytes))).SequenceEqual(valueFileUses.Select(static use => (use.Key, use.Value))))
         {
             throw new CorruptFileException(table.Path, table.Footer.Properties.Offset, "the properties and the records disagree");
         }

@@ -9,8 +9,9 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 internal sealed class TableWriter : IDisposable
 {
-    private const int WriteBytes = 256 * 1024; // Bytes handed to the file system at a time.
-    private const int LargeValueFactor = 8; // Large values count toward SizeForSplitting with an eighth of their bytes.
+    private const int WriteBufferBytes = 256 * 1024; // Bytes handed to the file system at a time.
+    // Large values count toward SizeForSplitting with an eighth of their bytes.
+    private const int LargeValueDivisor = 8;
 
     private readonly IFile _file;
     private readonly ulong _number;
@@ -18,17 +19,17 @@ internal sealed class TableWriter : IDisposable
     private readonly EngineKeys _keys;
     private readonly bool _compressesData;
     private readonly uint _version;
-    private readonly ByteWriter _pending = new(WriteBytes + (WriteBytes / 4));
+    private readonly ByteWriter _writeBuffer = new(WriteBufferBytes + (WriteBufferBytes / 4));
     private readonly BlockBuilder _data = new();
     private readonly List<BlockBuilder> _index = [new()]; // One per level of the index, the lowest first.
-    private readonly ByteWriter _handle = new();
-    private readonly List<ulong> _hashes = [];
-    private readonly ByteWriter _pointer = new();
+    private readonly ByteWriter _handleBuffer = new();
+    private readonly List<ulong> _filterHashes = [];
+    private readonly ByteWriter _pointerBuffer = new();
     private readonly CompressionBackoff _backoff = new();
     // For each value file, the number and size of the values that this table points to. Finish adds the files' lengths.
-    private readonly List<ValueUse> _uses = [];
-    private readonly Dictionary<ulong, int> _useOf = []; // By value file, its index in that list.
-    private long _written;
+    private readonly List<ValueFileUsage> _valueFileUses = [];
+    private readonly Dictionary<ulong, int> _useIndexByFile = []; // By value file, its index in that list.
+    private long _flushedBytes;
     private byte[]? _smallest;
     private byte[] _largest = [];
     private ulong _records;
@@ -36,29 +37,29 @@ internal sealed class TableWriter : IDisposable
     private ulong _blocks;
     private ulong _keyBytes;
     private ulong _valueBytes;
-    private ulong _newest;
+    private ulong _maxWriteTime;
     private long _largeBytes;
 
     // mayHaveRangesOrPointers must be true if the table may get range tombstones or value pointers, which version 1
     // cannot hold.
-    public TableWriter(IFileSystem files, string directory, ulong number, EngineOptions options, EngineKeys keys, int level, bool mayHaveMore = false)
+    public TableWriter(IFileSystem files, string directory, ulong number, EngineOptions options, EngineKeys keys, int level, bool mayHaveRangesOrPointers = false)
     {
         _number = number;
         _options = options;
         _keys = keys;
         _compressesData = level >= options.CompressFromLevel;
-        _version = keys.WrittenAt is not null ? TableFormat.TimesVersion
-            : !_compressesData && !mayHaveMore ? TableFormat.PlainVersion : TableFormat.MarkedVersion;
+        _version = keys.WrittenAt is not null ? TableFormat.WriteTimeVersion
+            : !_compressesData && !mayHaveRangesOrPointers ? TableFormat.PlainVersion : TableFormat.CompressionVersion;
         _file = files.Open(EngineFiles.PathOf(directory, TableFormat.NameOf(number)), OpenMode.Create);
     }
 
     // Bytes of the blocks that are complete.
-    public long Bytes => _written + _pending.Length;
+    public long Bytes => _flushedBytes + _writeBuffer.Length;
 
     // The size that decides when the table ends: its own bytes, or an eighth of the large values that it points to in
     // value files. This limits how much a garbage collection job copies for one table. Counting those values in full
     // would make many tiny tables.
-    public long Size => Math.Max(Bytes, _largeBytes / LargeValueFactor);
+    public long SizeForSplitting => Math.Max(Bytes, _largeBytes / LargeValueDivisor);
 
     // The number of blocks that it has tried to compress.
     public int CompressionAttempts => _backoff.Attempts;
@@ -69,38 +70,38 @@ internal sealed class TableWriter : IDisposable
     {
         _data.Add(key, value, isTombstone);
         if (isTombstone) { _tombstones++; }
-        Added(key, value.Length);
+        OnRecordAdded(key, value.Length);
     }
 
     // Adds a record whose value is in a value file. The head is the part of the value that the table keeps.
     public void Add(ReadOnlySpan<byte> key, ValuePointer pointer, ReadOnlySpan<byte> head)
     {
-        _pointer.Clear();
-        pointer.Write(_pointer, head);
-        _data.Add(key, _pointer.Written, isTombstone: false, isSeparated: true);
-        if (!_useOf.TryGetValue(pointer.File, out int at))
+        _pointerBuffer.Clear();
+        pointer.Write(_pointerBuffer, head);
+        _data.Add(key, _pointerBuffer.Written, isTombstone: false, isSeparated: true);
+        if (!_useIndexByFile.TryGetValue(pointer.File, out int index))
         {
-            _useOf[pointer.File] = at = _uses.Count;
-            _uses.Add(new(pointer.File, 0, 0, 0));
+            _useIndexByFile[pointer.File] = index = _valueFileUses.Count;
+            _valueFileUses.Add(new(pointer.File, 0, 0, 0));
         }
 
-        ref ValueUse use = ref CollectionsMarshal.AsSpan(_uses)[at];
+        ref ValueFileUsage use = ref CollectionsMarshal.AsSpan(_valueFileUses)[index];
         use = use with { Values = use.Values + 1, Bytes = use.Bytes + pointer.StoredBytes };
         if (pointer.IsLarge) { _largeBytes += pointer.StoredBytes; }
-        Added(key, pointer.ValueLength);
+        OnRecordAdded(key, pointer.ValueLength);
     }
 
-    private void Added(ReadOnlySpan<byte> key, int valueBytes)
+    private void OnRecordAdded(ReadOnlySpan<byte> key, int valueBytes)
     {
         _smallest ??= key.ToArray();
         _records++;
         _keyBytes += (ulong)key.Length;
         _valueBytes += (ulong)valueBytes;
-        if (_keys.WrittenAt is { } writtenAt) { _newest = Math.Max(_newest, writtenAt(key)); }
+        if (_keys.WrittenAt is { } writtenAt) { _maxWriteTime = Math.Max(_maxWriteTime, writtenAt(key)); }
 
         ulong hash = BloomFilter.Hash(EngineFiles.FilterPrefix(_keys.FilterPrefixLength, key));
-        if (_hashes.Count == 0 || _hashes[^1] != hash) { _hashes.Add(hash); }
-        if (_data.Bytes >= _options.BlockBytes) { EndDataBlock(); }
+        if (_filterHashes.Count == 0 || _filterHashes[^1] != hash) { _filterHashes.Add(hash); }
+        if (_data.Bytes >= _options.BlockBytes) { FinishDataBlock(); }
     }
 
     // Writes the rest and syncs the file; its name is durable only after a sync of the directory.
@@ -109,39 +110,39 @@ internal sealed class TableWriter : IDisposable
         // Readers rely on every table having a record. A tombstone for the first key of a deleted range is harmless.
         if (_records == 0 && !ranges.IsEmpty) { Add(ranges[0].Lower, default, isTombstone: true); }
         Invariant.Holds(_records > 0, $"table {_number} is empty");
-        Invariant.Holds((ranges.IsEmpty && _uses.Count == 0) || _version != TableFormat.PlainVersion, $"table {_number} was begun for records alone");
-        if (_data.Count > 0) { EndDataBlock(); }
+        Invariant.Holds((ranges.IsEmpty && _valueFileUses.Count == 0) || _version != TableFormat.PlainVersion, $"table {_number} was begun for records alone");
+        if (_data.Count > 0) { FinishDataBlock(); }
         for (int level = 0; level < _index.Count - 1; level++)
         {
-            if (_index[level].Count > 0) { EndIndexBlock(level); }
+            if (_index[level].Count > 0) { FinishIndexBlock(level); }
         }
 
         BlockHandle index = WriteBlock(_index[^1].Finish());
         var block = new ByteWriter();
-        BloomFilter.Build(_hashes, _options.BloomBitsPerKey, block);
+        BloomFilter.Build(_filterHashes, _options.BloomBitsPerKey, block);
         BlockHandle filter = WriteBlock(block.Written);
         block.Clear();
-        _uses.Sort(static (a, b) => a.File.CompareTo(b.File));
+        _valueFileUses.Sort(static (a, b) => a.File.CompareTo(b.File));
         var properties = new TableProperties(_records, _tombstones, _blocks, _keyBytes, _valueBytes, _smallest!, _largest, ranges)
         {
-            Newest = _keys.WrittenAt is null ? ulong.MaxValue : _newest,
-            Values = [.. _uses.Select(use => use with { Length = values.LengthOf(use.File) })],
+            MaxWriteTime = _keys.WrittenAt is null ? ulong.MaxValue : _maxWriteTime,
+            Values = [.. _valueFileUses.Select(use => use with { Length = values.LengthOf(use.File) })],
         };
-        uint version = _largeBytes > 0 ? TableFormat.HeadsVersion
-            : _uses.Count > 0 ? TableFormat.ValuesVersion
-            : ranges.IsEmpty ? _version : Math.Max(_version, TableFormat.RangesVersion);
+        uint version = _largeBytes > 0 ? TableFormat.ValueHeadsVersion
+            : _valueFileUses.Count > 0 ? TableFormat.ValuePointersVersion
+            : ranges.IsEmpty ? _version : Math.Max(_version, TableFormat.RangeTombstonesVersion);
         properties.Write(block, version);
-        BlockHandle written = WriteBlock(block.Written);
-        new TableFooter(filter, written, index, _index.Count, version).Write(_pending, _number);
-        WritePending();
+        BlockHandle propertiesHandle = WriteBlock(block.Written);
+        new TableFooter(filter, propertiesHandle, index, _index.Count, version).Write(_writeBuffer, _number);
+        FlushWriteBuffer();
         _file.Sync();
         (byte[] smallest, byte[] end) = properties.Bounds();
-        return new TableInfo(_number, _written, _records, smallest, end);
+        return new TableInfo(_number, _flushedBytes, _records, smallest, end);
     }
 
     public void Dispose() => _file.Dispose();
 
-    private void EndDataBlock()
+    private void FinishDataBlock()
     {
         _blocks++;
         _largest = _data.LastKey.ToArray();
@@ -153,22 +154,22 @@ internal sealed class TableWriter : IDisposable
     private BlockHandle WriteDataBlock(ReadOnlySpan<byte> block)
     {
         if (!_compressesData || !_backoff.ShouldTry()) { return WriteBlock(block); }
-        BlockHandle handle = WriteBlock(block, compresses: true);
+        BlockHandle handle = WriteBlock(block, compress: true);
         _backoff.Report(handle.Length < block.Length);
         return handle;
     }
 
     private void AddToIndex(int level, ReadOnlySpan<byte> lastKey, BlockHandle handle)
     {
-        _handle.Clear();
-        handle.Write(_handle);
-        _index[level].Add(lastKey, _handle.Written, isTombstone: false);
+        _handleBuffer.Clear();
+        handle.Write(_handleBuffer);
+        _index[level].Add(lastKey, _handleBuffer.Written, isTombstone: false);
 
         // An index block needs at least two entries, or the levels would never converge to a root.
-        if (_index[level].Bytes >= _options.BlockBytes && _index[level].Count >= 2) { EndIndexBlock(level); }
+        if (_index[level].Bytes >= _options.BlockBytes && _index[level].Count >= 2) { FinishIndexBlock(level); }
     }
 
-    private void EndIndexBlock(int level)
+    private void FinishIndexBlock(int level)
     {
         if (level + 1 == _index.Count) { _index.Add(new()); }
         byte[] lastKey = _index[level].LastKey.ToArray();
@@ -178,17 +179,17 @@ internal sealed class TableWriter : IDisposable
     }
 
     // Only data blocks are compressed, because the others are small and read often.
-    private BlockHandle WriteBlock(ReadOnlySpan<byte> block, bool compresses = false)
+    private BlockHandle WriteBlock(ReadOnlySpan<byte> block, bool compress = false)
     {
-        BlockHandle handle = StoredBlock.Write(_pending, _number, Bytes, block, _version, compresses);
-        if (_pending.Length >= WriteBytes) { WritePending(); }
+        BlockHandle handle = StoredBlock.Write(_writeBuffer, _number, Bytes, block, _version, compress);
+        if (_writeBuffer.Length >= WriteBufferBytes) { FlushWriteBuffer(); }
         return handle;
     }
 
-    private void WritePending()
+    private void FlushWriteBuffer()
     {
-        _file.Write(_written, _pending.Written);
-        _written += _pending.Length;
-        _pending.Clear();
+        _file.Write(_flushedBytes, _writeBuffer.Written);
+        _flushedBytes += _writeBuffer.Length;
+        _writeBuffer.Clear();
     }
 }

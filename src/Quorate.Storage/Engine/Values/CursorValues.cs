@@ -8,14 +8,14 @@ namespace Quorate.Storage.Engine;
 /// <param name="fillsCache">False if the values that it reads must not enter the block cache.</param>
 internal sealed class CursorValues(bool fillsCache)
 {
-    private const int BulkAheadBytes = 256 * 1024;
-    private const int LargeAheadBytes = 32 * 1024;
-    private const int MaxFiles = 64;
+    private const int BulkReadAheadBytes = 256 * 1024;
+    private const int LargeReadAheadBytes = 32 * 1024;
+    private const int MaxReaders = 64;
     private const int MaxHashedFiles = 2048;
-    private const int SingleReads = 8; // Short scans gain nothing from read-ahead.
+    private const int MissesBeforeReadAhead = 8; // Short scans gain nothing from read-ahead.
 
-    private ValueReader? _bulk;
-    private ValueReader?[] _large = [];
+    private ValueReader? _bulkReader;
+    private ValueReader?[] _largeReaders = [];
     private Dictionary<ulong, ValueHashes>? _hashes;
     private Block? _current;
     private ValuePointer _pointer;
@@ -27,11 +27,11 @@ internal sealed class CursorValues(bool fillsCache)
         if (!pointer.IsLarge) { return ReadStored(table, pointer); }
         if (pointer != _pointer)
         {
-            ValueFile file = table.FileOf(pointer);
+            ValueFile file = table.ValueFileOf(pointer);
             Block next = file.FindCached(pointer)
                 ?? (!fillsCache ? file.Decompress(pointer, ReadStored(table, pointer))
                     : SkipsReadAhead(pointer) ? file.Load(pointer)
-                    : file.Cache(pointer, ReadStored(table, pointer)));
+                    : file.DecompressAndCache(pointer, ReadStored(table, pointer)));
             _current?.Release();
             (_current, _pointer) = (next, pointer);
         }
@@ -42,15 +42,15 @@ internal sealed class CursorValues(bool fillsCache)
     // Returns the value as it is stored, without decompressing it. It bypasses the cache.
     public ReadOnlySpan<byte> ReadStored(TableFile table, ValuePointer pointer)
     {
-        int index = table.IndexOf(pointer);
-        ValueFile file = table.Values[index];
-        if (!pointer.IsLarge || pointer.StoredBytes > LargeAheadBytes)
+        int index = table.ValueFileIndexOf(pointer);
+        ValueFile file = table.ReferencedValueFiles[index];
+        if (!pointer.IsLarge || pointer.StoredBytes > LargeReadAheadBytes)
         {
-            return (_bulk ??= new(pointer.IsLarge ? 0 : BulkAheadBytes)).Read(file, pointer);
+            return (_bulkReader ??= new(pointer.IsLarge ? 0 : BulkReadAheadBytes)).Read(file, pointer);
         }
 
-        if (_large.Length == 0) { _large = new ValueReader?[MaxFiles]; }
-        return (_large[index % MaxFiles] ??= new(LargeAheadBytes)).Read(file, pointer);
+        if (_largeReaders.Length == 0) { _largeReaders = new ValueReader?[MaxReaders]; }
+        return (_largeReaders[index % MaxReaders] ??= new(LargeReadAheadBytes)).Read(file, pointer);
     }
 
     // Returns the hash that the file stores for the value, for backups, or null if it has none.
@@ -59,7 +59,7 @@ internal sealed class CursorValues(bool fillsCache)
         if (!(_hashes ??= []).TryGetValue(pointer.File, out ValueHashes? hashes))
         {
             if (_hashes.Count == MaxHashedFiles) { _hashes.Clear(); }
-            _hashes[pointer.File] = hashes = new(table.FileOf(pointer));
+            _hashes[pointer.File] = hashes = new(table.ValueFileOf(pointer));
         }
 
         return hashes.Find(pointer.Offset);
@@ -68,12 +68,12 @@ internal sealed class CursorValues(bool fillsCache)
     public void Release()
     {
         _hashes = null;
-        _bulk?.Release();
-        foreach (ValueReader? reader in _large) { reader?.Release(); }
+        _bulkReader?.Release();
+        foreach (ValueReader? reader in _largeReaders) { reader?.Release(); }
         _current?.Release();
         (_current, _pointer, _misses) = (null, default, 0);
     }
 
     private bool SkipsReadAhead(ValuePointer pointer) =>
-        pointer.StoredBytes > LargeAheadBytes / 4 || ++_misses <= SingleReads;
+        pointer.StoredBytes > LargeReadAheadBytes / 4 || ++_misses <= MissesBeforeReadAhead;
 }

@@ -20,7 +20,7 @@ internal sealed class LiveValues
         {
             Bytes += file.ValuesEnd;
             HashBytes += file.Length - file.ValuesEnd;
-            DeadBytes += DeadOf(file, live);
+            DeadBytes += DeadBytesOf(file, live);
         }
     }
 
@@ -28,7 +28,7 @@ internal sealed class LiveValues
 
     // The files that have a dead value.
     public IEnumerable<(ValueFile File, long Live)> WithGarbage =>
-        _files.Where(static entry => DeadOf(entry.File, entry.Live) > 0);
+        _files.Where(static entry => DeadBytesOf(entry.File, entry.Live) > 0);
 
     // The total size of the files, without the hashes of the values at their ends.
     public long Bytes { get; }
@@ -39,38 +39,39 @@ internal sealed class LiveValues
     public long DeadBytes { get; }
 
     // Closes all files until their next read. Returns true if any was open.
-    public bool Rest()
+    public bool CloseHandles()
     {
         bool wereOpen = false;
-        foreach ((ValueFile file, long _) in _files) { wereOpen |= file.Rest(); }
+        foreach ((ValueFile file, long _) in _files) { wereOpen |= file.CloseHandle(); }
         return wereOpen;
     }
 
     // Returns the sorted numbers of the files to garbage collect, and their dead bytes. It returns none unless
     // 1/divisor of all bytes is dead. It takes files in order of their share of dead bytes, while that share is at
     // least 1/divisor and the live bytes stay within maxLive. The first file may exceed maxLive.
-    public (ImmutableArray<ulong> Files, long Dead) Sparsest(
+    public (ImmutableArray<ulong> Files, long Dead) PickSparsest(
         int divisor, long minDead, long maxLive, ImmutableSortedSet<ulong> excluded)
     {
         if (DeadBytes < Math.Max(minDead, Bytes / divisor)) { return ([], 0); }
         var files = new List<ulong>();
         long dead = 0;
-        var sorted = _files.OrderByDescending(static one => 1000 * DeadOf(one.File, one.Live) / one.File.ValuesEnd);
+        var sorted =
+            _files.OrderByDescending(static entry => 1000 * DeadBytesOf(entry.File, entry.Live) / entry.File.ValuesEnd);
         foreach ((ValueFile file, long live) in sorted)
         {
             if (excluded.Contains(file.Number)) { continue; }
             maxLive -= live;
-            bool isSparse = DeadOf(file, live) >= file.ValuesEnd / divisor;
+            bool isSparse = DeadBytesOf(file, live) >= file.ValuesEnd / divisor;
             if (files.Count > 0 ? maxLive < 0 || !isSparse : !excluded.IsEmpty && !isSparse) { break; }
             files.Add(file.Number);
-            dead += DeadOf(file, live);
+            dead += DeadBytesOf(file, live);
         }
 
         return ([.. files.Order()], dead);
     }
 
     // Returns the files that a successor of this set no longer has.
-    public IEnumerable<ValueFile> GoneFrom(LiveValues next)
+    public IEnumerable<ValueFile> FilesMissingFrom(LiveValues next)
     {
         int at = 0;
         foreach ((ValueFile file, long _) in _files)
@@ -84,8 +85,8 @@ internal sealed class LiveValues
     public LiveValues With(IEnumerable<TableFile> removed, IEnumerable<TableFile> added)
     {
         var changes = new SortedDictionary<ulong, (ValueFile File, long Live)>();
-        foreach (TableFile table in removed) { Count(table, -1); }
-        foreach (TableFile table in added) { Count(table, 1); }
+        foreach (TableFile table in removed) { AddChanges(table, -1); }
+        foreach (TableFile table in added) { AddChanges(table, 1); }
         if (changes.Count == 0) { return this; }
 
         // There may be thousands of files, and most are unchanged.
@@ -103,15 +104,15 @@ internal sealed class LiveValues
         files.AddRange(_files.AsSpan()[at..]);
         return new(files.ToImmutable());
 
-        void Count(TableFile table, int sign)
+        void AddChanges(TableFile table, int sign)
         {
-            for (int i = 0; i < table.Values.Length; i++)
+            for (int i = 0; i < table.ReferencedValueFiles.Length; i++)
             {
-                ValueFile file = table.Values[i];
+                ValueFile file = table.ReferencedValueFiles[i];
                 changes[file.Number] = (file, changes.GetValueOrDefault(file.Number).Live + (sign * table.Properties.Values[i].Bytes));
             }
         }
     }
 
-    private static long DeadOf(ValueFile file, long live) => file.ValuesEnd - ValueFormat.HeaderBytes - live;
+    private static long DeadBytesOf(ValueFile file, long live) => file.ValuesEnd - ValueFormat.HeaderBytes - live;
 }

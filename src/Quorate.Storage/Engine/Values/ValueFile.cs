@@ -14,7 +14,7 @@ internal sealed class ValueFile : EngineFile
     private const int CacheOverheadBytes = 128; // The objects and the slot of a cached value.
 
     private BlockCache? _cache;
-    private ulong _cacheFile;
+    private ulong _cacheFileId;
 
     private ValueFile(IFileSystem files, IFile file, ulong number, long length)
         : base(files, file)
@@ -32,7 +32,7 @@ internal sealed class ValueFile : EngineFile
 
     public override string Name => ValueFormat.NameOf(Number);
 
-    public override ulong Order => (2 * Number) + 1; // After the table with the same number.
+    public override ulong SortKey => (2 * Number) + 1; // After the table with the same number.
 
     public static ValueFile Open(IFileSystem files, string directory, ulong number, long length)
     {
@@ -41,7 +41,7 @@ internal sealed class ValueFile : EngineFile
         try
         {
             if (file.Length != length) { throw new CorruptFileException(path, file.Length, $"it has {file.Length} bytes, a table says {length}"); }
-            long end = (CheckHeader(file, number) ? ValueHashes.ReadStart(file, number) : length)
+            long end = (CheckHeader(file, number) ? ValueHashes.ReadHashesOffset(file, number) : length)
                 ?? throw new CorruptFileException(path, length, "the trailer is damaged");
             return new(files, file, number, length) { ValuesEnd = end };
         }
@@ -55,31 +55,33 @@ internal sealed class ValueFile : EngineFile
     // The first table that points into the file calls this, before any reader knows the file.
     public void UseCache(BlockCache cache, bool hasReserve)
     {
-        if (_cache is null) { (_cache, _cacheFile) = (cache, cache.NewFile(hasReserve)); }
+        if (_cache is null) { (_cache, _cacheFileId) = (cache, cache.NewFileId(hasReserve)); }
     }
 
-    public override void DropCachedBlocks() => _cache?.DropFile(_cacheFile);
+    public override void DropCachedBlocks() => _cache?.DropFile(_cacheFileId);
 
     // FindCached, Load and DecompressAndCache return a block that the caller must release, with the uncompressed value
     // after ValueFormat.PrefixBytes.
-    public Block? FindCached(ValuePointer pointer) => pointer.IsLarge ? _cache!.Find(_cacheFile, pointer.Offset) : null;
+    public Block? FindCached(
+        ValuePointer pointer) => pointer.IsLarge ? _cache!.Find(_cacheFileId, pointer.Offset) : null;
 
     // Bulk values bypass the cache, because a consumer that reads an old part of a stream would evict everything else.
     public Block Load(ValuePointer pointer)
     {
-        Block block = Read(pointer, _cache!.PoolFor(_cacheFile, pointer.Offset));
-        if (!pointer.IsCompressed) { return pointer.IsLarge ? Keep(pointer, block) : block; }
-        try { return Cache(pointer, block.Span[ValueFormat.PrefixBytes..]); }
+        Block block = Read(pointer, _cache!.PoolFor(_cacheFileId, pointer.Offset));
+        if (!pointer.IsCompressed) { return pointer.IsLarge ? AddToCache(pointer, block) : block; }
+        try { return DecompressAndCache(pointer, block.Span[ValueFormat.PrefixBytes..]); }
         finally { block.Release(); }
     }
 
     // Decompresses the verified bytes of a large value, and adds the result to the cache.
-    public Block Cache(ValuePointer pointer, ReadOnlySpan<byte> stored) => Keep(pointer, Decompress(pointer, stored));
+    public Block DecompressAndCache(
+        ValuePointer pointer, ReadOnlySpan<byte> stored) => AddToCache(pointer, Decompress(pointer, stored));
 
     // As DecompressAndCache, but without adding the value to the cache.
     public Block Decompress(ValuePointer pointer, ReadOnlySpan<byte> stored)
     {
-        Block block = _cache!.PoolFor(_cacheFile, pointer.Offset).Rent(ValueFormat.PrefixBytes + pointer.LargeLength);
+        Block block = _cache!.PoolFor(_cacheFileId, pointer.Offset).Rent(ValueFormat.PrefixBytes + pointer.LargeLength);
         Span<byte> value = block.Span[ValueFormat.PrefixBytes..];
         if (!pointer.IsCompressed) { stored.CopyTo(value); }
         else if (LZ4Codec.Decode(stored, value) != value.Length)
@@ -94,7 +96,7 @@ internal sealed class ValueFile : EngineFile
     // Starts the disk read of a value that a reader will ask for.
     public void Prefetch(ValuePointer pointer)
     {
-        if (!_cache!.Contains(_cacheFile, pointer.Offset)) { File.Prefetch(pointer.Offset, pointer.StoredBytes); }
+        if (!_cache!.Contains(_cacheFileId, pointer.Offset)) { File.Prefetch(pointer.Offset, pointer.StoredBytes); }
     }
 
     // Returns a verified value as it is stored, with its prefix. The caller owns the block.
@@ -104,20 +106,20 @@ internal sealed class ValueFile : EngineFile
         catch (CorruptFileException)
         {
             // A bit may have flipped in transit or in the page cache.
-            File.ForgetCached(pointer.Offset, pointer.StoredBytes);
+            File.DropPageCache(pointer.Offset, pointer.StoredBytes);
             return ReadOnce(pointer, pool);
         }
-        catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(pointer.Offset, pointer.StoredBytes))
+        catch (DiskException error) when (error.Fault == DiskFault.Failed && IsUnreadable(pointer.Offset, pointer.StoredBytes))
         {
-            throw new CorruptFileException(Path, pointer.Offset, $"the value cannot be read ({refusal.Message})");
+            throw new CorruptFileException(Path, pointer.Offset, $"the value cannot be read ({error.Message})");
         }
     }
 
     // Reads raw bytes without verifying them.
-    public int ReadPart(long offset, Span<byte> bytes) => File.Read(offset, bytes);
+    public int ReadUnverified(long offset, Span<byte> bytes) => File.Read(offset, bytes);
 
     // The resume position is the offset of a value.
-    public override byte[]? Check(byte[] from, long limit, ref long bytes)
+    public override byte[]? VerifyPart(byte[] from, long limit, ref long bytes)
     {
         if (from.Length == 0)
         {
@@ -141,9 +143,10 @@ internal sealed class ValueFile : EngineFile
             {
                 defect = scan.Next();
             }
-            catch (DiskException refusal) when (refusal.Fault == DiskFault.Failed && IsLost(offset, scan.LastReadBytes))
+            catch (DiskException error) when (error.Fault == DiskFault.Failed
+                && IsUnreadable(offset, scan.LastReadBytes))
             {
-                defect = $"cannot be read ({refusal.Message})";
+                defect = $"cannot be read ({error.Message})";
             }
 
             if (defect is not null) { throw new CorruptFileException(Path, offset, $"the value {defect}"); }
@@ -159,7 +162,7 @@ internal sealed class ValueFile : EngineFile
         Span<byte> header = stackalloc byte[ValueFormat.HeaderBytes];
         if (HeaderDefect(file, number, header) is { } defect)
         {
-            file.ForgetCached(0, ValueFormat.HeaderBytes);
+            file.DropPageCache(0, ValueFormat.HeaderBytes);
             if (HeaderDefect(file, number, header) is not null)
             {
                 throw new CorruptFileException(file.Path, 0, defect);
@@ -173,9 +176,9 @@ internal sealed class ValueFile : EngineFile
         ValueFormat.CheckHeader(header[..EngineFiles.Read(file, 0, header, "the header")], number);
 
     // Adds a value to the cache with the lowest priority, because a table's block serves many more keys.
-    private Block Keep(ValuePointer pointer, Block block)
+    private Block AddToCache(ValuePointer pointer, Block block)
     {
-        _cache!.Add(_cacheFile, pointer.Offset, block, isScanned: true, CacheOverheadBytes);
+        _cache!.Add(_cacheFileId, pointer.Offset, block, isLowPriority: true, CacheOverheadBytes);
         return block;
     }
 
@@ -199,11 +202,11 @@ internal sealed class ValueFile : EngineFile
 /// <summary>Reads and verifies the values of a file in order, whether or not they are live.</summary>
 internal sealed class ValueScan(IFile file, ulong number, long length, long offset)
 {
-    private const int PartBytes = 256 * 1024; // The size of one read.
+    private const int ReadBytes = 256 * 1024; // The size of one read.
 
-    private byte[] _bytes = [];
-    private long _from;
-    private int _count;
+    private byte[] _buffer = [];
+    private long _bufferOffset;
+    private int _bufferLength;
 
     // The offset of the next value.
     public long Offset { get; private set; } = offset;
@@ -220,8 +223,8 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
         string? defect = VerifyCurrent(out int bytes);
         if (defect is not null)
         {
-            file.ForgetCached(Offset, Math.Max(bytes, ValueFormat.PrefixBytes));
-            _count = 0;
+            file.DropPageCache(Offset, Math.Max(bytes, ValueFormat.PrefixBytes));
+            _bufferLength = 0;
             defect = VerifyCurrent(out bytes);
         }
 
@@ -235,25 +238,25 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
         bytes = 0;
         ReadOnlySpan<byte> head = Load(ValueFormat.PrefixBytes);
         if (head.IsEmpty) { return "is cut short"; }
-        uint stated = BinaryPrimitives.ReadUInt32LittleEndian(head);
-        if (stated > length - Offset - ValueFormat.PrefixBytes || stated > int.MaxValue - ValueFormat.PrefixBytes) { return $"says it has {stated} bytes"; }
-        bytes = ValueFormat.PrefixBytes + (int)stated;
+        uint storedLength = BinaryPrimitives.ReadUInt32LittleEndian(head);
+        if (storedLength > length - Offset - ValueFormat.PrefixBytes || storedLength > int.MaxValue - ValueFormat.PrefixBytes) { return $"says it has {storedLength} bytes"; }
+        bytes = ValueFormat.PrefixBytes + (int)storedLength;
         return ValueFormat.CheckValue(Load(bytes), number, Offset);
     }
 
     // Returns the bytes at Offset, or none if the file is too short.
     private ReadOnlySpan<byte> Load(int bytes)
     {
-        if (Offset < _from || Offset + bytes > _from + _count)
+        if (Offset < _bufferOffset || Offset + bytes > _bufferOffset + _bufferLength)
         {
-            int limit = (int)Math.Min(Math.Max(bytes, PartBytes), length - Offset);
+            int limit = (int)Math.Min(Math.Max(bytes, ReadBytes), length - Offset);
             LastReadBytes = limit;
-            if (_bytes.Length < limit) { _bytes = ByteArrays.Allocate(limit); }
-            _count = file.Read(Offset, _bytes.AsSpan(0, limit));
-            _from = Offset;
-            if (_count < bytes) { return default; }
+            if (_buffer.Length < limit) { _buffer = ByteArrays.Allocate(limit); }
+            _bufferLength = file.Read(Offset, _buffer.AsSpan(0, limit));
+            _bufferOffset = Offset;
+            if (_bufferLength < bytes) { return default; }
         }
 
-        return _bytes.AsSpan((int)(Offset - _from), bytes);
+        return _buffer.AsSpan((int)(Offset - _bufferOffset), bytes);
     }
 }

@@ -8,31 +8,31 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 internal sealed class ValueFiles(IFileSystem files, string directory) : IDisposable
 {
-    private readonly SortedDictionary<ulong, ValueFile> _known = [];
+    private readonly SortedDictionary<ulong, ValueFile> _byNumber = [];
 
-    public IEnumerable<ValueFile> All => _known.Values;
+    public IEnumerable<ValueFile> All => _byNumber.Values;
 
     public void Add(ValueFile file)
     {
-        if (_known.TryAdd(file.Number, file)) { file.Acquire(); }
+        if (_byNumber.TryAdd(file.Number, file)) { file.Acquire(); }
     }
 
     public ValueFile Open(ulong number, long length)
     {
-        if (!_known.TryGetValue(number, out ValueFile? file))
+        if (!_byNumber.TryGetValue(number, out ValueFile? file))
         {
             file = ValueFile.Open(files, directory, number, length);
-            _known.Add(number, file);
+            _byNumber.Add(number, file);
         }
 
         return file.Length == length ? file : throw new CorruptFileException(file.Path, file.Length, $"it has {file.Length} bytes, a table says {length}");
     }
 
-    public long LengthOf(ulong number) => _known[number].Length;
+    public long LengthOf(ulong number) => _byNumber[number].Length;
 
     public void Dispose()
     {
-        foreach (ValueFile file in _known.Values) { file.Release(); }
-        _known.Clear();
+        foreach (ValueFile file in _byNumber.Values) { file.Release(); }
+        _byNumber.Clear();
     }
 }

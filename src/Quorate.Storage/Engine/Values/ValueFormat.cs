@@ -42,11 +42,11 @@ internal readonly record struct ValuePointer(ulong File, long Offset, int Length
         ulong file = reader.VarUInt();
         ulong offset = reader.VarUInt();
         int length = reader.Count(BlockBuilder.SeparatedFlag - 1);
-        int large = reader.AtEnd ? 0 : length + reader.Count(BlockBuilder.SeparatedFlag - 1);
+        int largeLength = reader.AtEnd ? 0 : length + reader.Count(BlockBuilder.SeparatedFlag - 1);
         head = reader.Raw(reader.Remaining);
         bool isValid = !reader.Failed && length > 0 && offset <= long.MaxValue / 2
-            && head.Length <= large && large <= StoredBlock.MaxRatio * length;
-        pointer = isValid ? new(file, (long)offset, length, large) : default;
+            && head.Length <= largeLength && largeLength <= StoredBlock.MaxRatio * length;
+        pointer = isValid ? new(file, (long)offset, length, largeLength) : default;
         return isValid;
     }
 }
@@ -56,7 +56,7 @@ internal readonly record struct ValuePointer(ulong File, long Offset, int Length
 /// <param name="Length">The file's size.</param>
 /// <param name="Values">How many of its values the table points to.</param>
 /// <param name="Bytes">The stored size of those values, including their prefixes.</param>
-internal readonly record struct ValueUse(ulong File, long Length, long Values, long Bytes)
+internal readonly record struct ValueFileUsage(ulong File, long Length, long Values, long Bytes)
 {
     public void Write(ByteWriter writer)
     {
@@ -67,14 +67,14 @@ internal readonly record struct ValueUse(ulong File, long Length, long Values, l
     }
 
     // Returns null unless the entries are consistent and sorted by file number.
-    public static ValueUse[]? TryRead(ref ByteReader reader)
+    public static ValueFileUsage[]? TryRead(ref ByteReader reader)
     {
-        var uses = new ValueUse[reader.Count(reader.Remaining / 4)];
+        var uses = new ValueFileUsage[reader.Count(reader.Remaining / 4)];
         for (int i = 0; i < uses.Length; i++)
         {
             (ulong file, ulong length, ulong values, ulong bytes) = (reader.VarUInt(), reader.VarUInt(), reader.VarUInt(), reader.VarUInt());
-            bool isSound = length <= long.MaxValue && bytes <= length && values <= bytes && (i == 0 || file > uses[i - 1].File);
-            if (!isSound) { return null; }
+            bool isValid = length <= long.MaxValue && bytes <= length && values <= bytes && (i == 0 || file > uses[i - 1].File);
+            if (!isValid) { return null; }
             uses[i] = new(file, (long)length, (long)values, (long)bytes);
         }
 
@@ -99,7 +99,7 @@ internal static class ValueFormat
 
     public static string NameOf(ulong number) => $"{number:x16}{Extension}";
 
-    public static bool IsName(string name) => TableFormat.IsNumber(name, Extension);
+    public static bool IsName(string name) => TableFormat.IsNumberedFileName(name, Extension);
 
     public static void WriteHeader(ByteWriter writer, ulong number, bool hasHashes)
     {
@@ -129,8 +129,8 @@ internal static class ValueFormat
             return $"format version {version} is not known, only {Version} to {HashesVersion}";
         }
 
-        ulong named = BinaryPrimitives.ReadUInt64LittleEndian(header[12..]);
-        return named == number ? null : $"this is file {named:x16}, expected {number:x16}";
+        ulong headerNumber = BinaryPrimitives.ReadUInt64LittleEndian(header[12..]);
+        return headerNumber == number ? null : $"this is file {headerNumber:x16}, expected {number:x16}";
     }
 
     public static void WritePrefix(ByteWriter writer, ulong number, long offset, ReadOnlySpan<byte> value)

@@ -18,11 +18,11 @@ internal sealed class ValueHashes(ValueFile file)
     private const int TrailerBytes = ValueFormat.PrefixBytes + sizeof(long);
 
     private readonly byte[] _page = new byte[PageBytes];
-    private int _number = -1;
-    private int _count;
+    private int _pageIndex = -1;
+    private int _entryCount;
 
     // Returns the offset at which the hashes begin, as recorded in the trailer, or null if the trailer is damaged.
-    public static long? ReadStart(IFile file, ulong number)
+    public static long? ReadHashesOffset(IFile file, ulong number)
     {
         long at = Math.Max(0, file.Length - TrailerBytes);
         Span<byte> trailer = stackalloc byte[TrailerBytes];
@@ -32,7 +32,7 @@ internal sealed class ValueHashes(ValueFile file)
             long start = BinaryPrimitives.ReadInt64LittleEndian(trailer[ValueFormat.PrefixBytes..]);
             bool isIntact = ValueFormat.CheckValue(trailer[..count], number, at) is null;
             if (isIntact && start >= ValueFormat.HeaderBytes && start <= at) { return start; }
-            file.ForgetCached(at, TrailerBytes);
+            file.DropPageCache(at, TrailerBytes);
         }
 
         return null;
@@ -44,12 +44,12 @@ internal sealed class ValueHashes(ValueFile file)
     {
         long bytes = Math.Max(0, file.Length - TrailerBytes - file.ValuesEnd);
         (int low, int high) = (0, (int)((bytes + StoredPageBytes - 1) / StoredPageBytes) - 1);
-        int page = _number >= 0 ? _number : (int)Math.Min(high, offset * (high + 1) / file.ValuesEnd);
+        int page = _pageIndex >= 0 ? _pageIndex : (int)Math.Min(high, offset * (high + 1) / file.ValuesEnd);
         for (bool isFirst = true; low <= high; isFirst = false)
         {
-            if (page != _number) { Load(page, bytes); }
+            if (page != _pageIndex) { LoadPage(page, bytes); }
             if (offset < OffsetAt(0)) { high = page - 1; }
-            else if (offset > OffsetAt(_count - 1)) { low = page + 1; }
+            else if (offset > OffsetAt(_entryCount - 1)) { low = page + 1; }
             else { return FindInPage(offset); }
             page = !isFirst ? (low + high) / 2 : page < low ? low : high;
         }
@@ -61,7 +61,7 @@ internal sealed class ValueHashes(ValueFile file)
 
     private ulong? FindInPage(long offset)
     {
-        (int low, int high) = (0, _count - 1);
+        (int low, int high) = (0, _entryCount - 1);
         while (low < high)
         {
             int middle = (low + high) / 2;
@@ -73,13 +73,13 @@ internal sealed class ValueHashes(ValueFile file)
             : null;
     }
 
-    private void Load(int page, long allBytes)
+    private void LoadPage(int page, long totalBytes)
     {
         long start = (long)page * StoredPageBytes;
-        int length = (int)Math.Clamp(allBytes - start - ValueFormat.PrefixBytes, EntryBytes, PageBytes);
+        int length = (int)Math.Clamp(totalBytes - start - ValueFormat.PrefixBytes, EntryBytes, PageBytes);
         Block block = file.Read(new(file.Number, file.ValuesEnd + start, length));
         block.Span[ValueFormat.PrefixBytes..].CopyTo(_page);
         block.Release();
-        (_number, _count) = (page, length / EntryBytes);
+        (_pageIndex, _entryCount) = (page, length / EntryBytes);
     }
 }

@@ -11,26 +11,26 @@ internal sealed class ValueReader(int maxBytes)
     private const int MaxGapBytes = 8 * 1024; // The largest gap between sequential reads of large values.
 
     private ValueFile? _file;
-    private Block? _part; // Holds _count bytes of the file, starting at _offset.
+    private Block? _buffer; // Holds _count bytes of the file, starting at _offset.
     private long _offset;
     private int _count;
     private ValuePointer _last;
-    private int _inOrder; // The bytes read sequentially so far, including the last value.
+    private int _sequentialBytes; // The bytes read sequentially so far, including the last value.
 
     // Valid until the next call.
     public ReadOnlySpan<byte> Read(ValueFile file, ValuePointer pointer)
     {
-        if (pointer != _last) { Find(file, pointer); }
-        return _part!.Span.Slice((int)(pointer.Offset - _offset) + ValueFormat.PrefixBytes, pointer.Length);
+        if (pointer != _last) { LoadValue(file, pointer); }
+        return _buffer!.Span.Slice((int)(pointer.Offset - _offset) + ValueFormat.PrefixBytes, pointer.Length);
     }
 
     public void Release()
     {
-        _part?.Release();
-        (_file, _part, _count, _last, _inOrder) = (null, null, 0, default, 0);
+        _buffer?.Release();
+        (_file, _buffer, _count, _last, _sequentialBytes) = (null, null, 0, default, 0);
     }
 
-    private void Find(ValueFile file, ValuePointer pointer)
+    private void LoadValue(ValueFile file, ValuePointer pointer)
     {
         int bytes = pointer.StoredBytes;
         long gap = pointer.Offset - _last.Offset - _last.StoredBytes;
@@ -39,35 +39,36 @@ internal sealed class ValueReader(int maxBytes)
         {
             // Sequential access doubles the read-ahead. After a jump, expect a sequence as long as the previous one,
             // because each value file holds a similar amount of a given stream, such as a Kafka partition.
-            int ahead = Math.Min(isSequential ? 2 * _inOrder : _inOrder, maxBytes);
-            Load(file, pointer.Offset, Math.Max(bytes, ahead));
+            int readAhead = Math.Min(isSequential ? 2 * _sequentialBytes : _sequentialBytes, maxBytes);
+            FillBuffer(file, pointer.Offset, Math.Max(bytes, readAhead));
         }
 
         _last = default;
-        bool isThere = pointer.Offset + bytes <= _offset + _count
-            && ValueFormat.CheckValue(_part!.Span.Slice((int)(pointer.Offset - _offset), bytes), file.Number, pointer.Offset) is null;
-        if (!isThere)
+        bool isBuffered = pointer.Offset + bytes <= _offset + _count
+            && ValueFormat.CheckValue(_buffer!.Span.Slice((int)(pointer.Offset - _offset), bytes), file.Number, pointer.Offset) is null;
+        if (!isBuffered)
         {
-            Block alone = file.Read(pointer); // Reports the defect, unless it was transient.
-            _part?.Release();
-            (_part, _offset, _count) = (alone, pointer.Offset, bytes);
+            Block single = file.Read(pointer); // Reports the defect, unless it was transient.
+            _buffer?.Release();
+            (_buffer, _offset, _count) = (single, pointer.Offset, bytes);
         }
 
         _last = pointer;
-        _inOrder = isSequential ? Math.Min(_inOrder, maxBytes) + Math.Min(bytes, maxBytes) : Math.Min(bytes, maxBytes);
+        _sequentialBytes =
+            isSequential ? Math.Min(_sequentialBytes, maxBytes) + Math.Min(bytes, maxBytes) : Math.Min(bytes, maxBytes);
     }
 
-    private void Load(ValueFile file, long offset, int bytes)
+    private void FillBuffer(ValueFile file, long offset, int bytes)
     {
         int limit = (int)Math.Clamp(file.Length - offset, 0, bytes);
-        if (_part is null || _part.Length < limit)
+        if (_buffer is null || _buffer.Length < limit)
         {
-            _part?.Release();
-            _part = new Block(limit);
+            _buffer?.Release();
+            _buffer = new Block(limit);
         }
 
         (_file, _offset, _count) = (file, offset, 0);
-        try { _count = file.ReadPart(offset, _part.Span[..limit]); }
+        try { _count = file.ReadUnverified(offset, _buffer.Span[..limit]); }
         catch (IOException e) when (e is DiskException or CorruptFileException)
         {
             // The bad part may lie beyond the requested value, which LoadValue then reads alone.

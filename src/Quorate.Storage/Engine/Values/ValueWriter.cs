@@ -9,11 +9,11 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 internal sealed class ValueWriter : IDisposable
 {
-    private const int WriteBytes = 256 * 1024; // Bytes handed to the file system at a time.
+    private const int BufferBytes = 256 * 1024; // Bytes handed to the file system at a time.
     private const int MinDirectBytes = 128 * 1024; // Copying a smaller value is cheaper than two system calls.
 
     private readonly IFile _file;
-    private readonly ByteWriter _pending = new(WriteBytes + (WriteBytes / 4));
+    private readonly ByteWriter _pending = new(BufferBytes + (BufferBytes / 4));
     private readonly ByteWriter _compressed = new();
     private readonly CompressionBackoff _backoff = new();
     private readonly ByteWriter? _hashes;
@@ -66,7 +66,7 @@ internal sealed class ValueWriter : IDisposable
         else
         {
             _pending.Raw(value);
-            if (_pending.Length >= WriteBytes) { WritePending(); }
+            if (_pending.Length >= BufferBytes) { WritePending(); }
         }
 
         return new(Number, offset, value.Length);

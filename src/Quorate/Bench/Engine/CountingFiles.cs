@@ -12,7 +12,7 @@ internal sealed class CountingFiles(IFileSystem files) : ForwardingFileSystem(fi
     public long Written => Interlocked.Read(ref _written);
 
     /// <inheritdoc/>
-    public override bool ReadsWait => true;
+    public override bool BenefitsFromPrefetch => true;
 
     /// <inheritdoc/>
     public override IFile Open(string path, OpenMode mode) => new CountingFile(base.Open(path, mode), this);

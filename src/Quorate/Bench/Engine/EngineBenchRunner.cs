@@ -23,7 +23,7 @@ internal static class EngineBenchRunner
         try
         {
             Claim(root);
-            using DataDirectoryLock held = DataDirectoryLock.Take(root);
+            using DataDirectoryLock held = DataDirectoryLock.Acquire(root);
             RunIn(Path.Combine(root, DataDirectory), plan, done);
         }
         finally

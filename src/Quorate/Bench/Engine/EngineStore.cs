@@ -116,7 +116,7 @@ internal sealed class EngineStore : IDisposable
     {
         AsOwner(_engine.RequestFlush);
         WaitForJobs();
-        AsOwner(_engine.RequestCompaction);
+        AsOwner(_engine.RequestCompactAll);
         WaitForJobs();
     }
 
@@ -296,7 +296,7 @@ internal sealed class EngineStore : IDisposable
 
         public override string Name => job.Name;
 
-        public override bool IsMerge => job.IsMerge;
+        public override bool IsCompaction => job.IsLowPriority;
 
         public override void Run() => job.Run();
     }

@@ -19,7 +19,7 @@ internal sealed class LoadClients : IDisposable
     private const long Avoidance = 5_000_000;
     private const long LastReadsWithin = 30_000_000;
 
-    private readonly LiveVerdict _verdict;
+    private readonly LiveChecker _verdict;
     private readonly long _began;
     private readonly LoadPlan _plan;
     private readonly LoadRequests _requests;
@@ -41,7 +41,7 @@ internal sealed class LoadClients : IDisposable
     /// <param name="nodes">Their names, and where each listens for clients.</param>
     /// <param name="verdict">Hears of all.</param>
     /// <param name="began">When the run began, in nanoseconds of <see cref="BenchClock"/>.</param>
-    public LoadClients(IEnumerable<(string Name, Uri Url)> nodes, LiveVerdict verdict, long began)
+    public LoadClients(IEnumerable<(string Name, Uri Url)> nodes, LiveChecker verdict, long began)
     {
         (_verdict, _began) = (verdict, began);
         long seed = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
@@ -78,7 +78,7 @@ internal sealed class LoadClients : IDisposable
     /// <summary>Reads all keys again that are not retired.</summary>
     public void ReadAgain()
     {
-        _again.Enqueue(_verdict.KeysToReadAgain(_firstKey));
+        _again.Enqueue(_verdict.BeginFinalReads(_firstKey));
         _wake.Set();
     }
 
@@ -108,14 +108,14 @@ internal sealed class LoadClients : IDisposable
         {
             LoadSettings settings = Settings;
             TakeOrders();
-            _isBusy = settings.IsOn || _plan.HasLastReads || _clients.Exists(static client => client.Operation is not null);
+            _isBusy = settings.IsOn || _plan.HasFinalReads || _clients.Exists(static client => client.Operation is not null);
             if (_isBusy)
             {
                 Turn(settings);
                 continue;
             }
 
-            _verdict.Stopped(Now);
+            _verdict.RecordPause(Now);
             foreach (LoadLink link in _links) { link.Dispose(); } // Nodes close what is silent.
             _wake.WaitOne();
         }
@@ -135,13 +135,13 @@ internal sealed class LoadClients : IDisposable
         {
             _beginsAnew = false;
             _plan.ChangeKeys();
-            _verdict.Begin();
+            _verdict.Reset();
         }
 
         while (_again.TryPeek(out ImmutableArray<int> keys))
         {
             _isBusy = true; // Before nobody can see any more that there is something to do.
-            _plan.ReadAgain(keys);
+            _plan.QueueFinalReads(keys);
             _lastReadsUntil = Now + LastReadsWithin;
             _again.TryDequeue(out _);
         }
@@ -152,20 +152,20 @@ internal sealed class LoadClients : IDisposable
         long clock = BenchClock.Now();
         long now = Micros(clock);
         long next = now + Moment;
-        while (_clients.Count < settings.Clients) { _clients.Add(new(_clients.Count) { Next = _plan.After(settings, now) }); }
+        while (_clients.Count < settings.Clients) { _clients.Add(new(_clients.Count) { Next = _plan.NextRequestTime(settings, now) }); }
         foreach (LoadLink link in _links) { link.Tend(clock); }
         foreach (LoadClient client in _clients)
         {
-            if (client.Operation is { } open && now - open.Invoked >= LoadPlan.PatienceMicros)
+            if (client.Operation is { } open && now - open.Invoked >= LoadPlan.TimeoutMicros)
             {
                 LoadLink asked = client.Link!;
                 Ended(client, new(LoadOutcome.Unknown), clock);
                 asked.Forget(clock);
             }
 
-            bool mayAsk = client.Operation is null && client.Number < settings.Clients && (settings.IsOn || _plan.HasLastReads);
+            bool mayAsk = client.Operation is null && client.Number < settings.Clients && (settings.IsOn || _plan.HasFinalReads);
             if (mayAsk && client.Next <= now) { Ask(client, settings, now); }
-            next = Math.Min(next, client.Operation is { } waits ? waits.Invoked + LoadPlan.PatienceMicros : mayAsk ? client.Next : next);
+            next = Math.Min(next, client.Operation is { } waits ? waits.Invoked + LoadPlan.TimeoutMicros : mayAsk ? client.Next : next);
         }
 
         foreach (LoadLink link in _links) { link.Send(clock); }
@@ -197,32 +197,32 @@ internal sealed class LoadClients : IDisposable
             return;
         }
 
-        LoadQuestion question = _plan.Next(client.Number, settings, now);
-        _keyLimit = Math.Max(_keyLimit, ((question.Key / LoadPlan.Keys) + 1) * LoadPlan.Keys);
+        LoadRequest question = _plan.Next(client.Number, settings, now);
+        _keyLimit = Math.Max(_keyLimit, ((question.Key / LoadPlan.KeysPerSet) + 1) * LoadPlan.KeysPerSet);
         string name = settings.NodeFor(question);
         LoadLink[] wanted = [.. _links.Where(link => name == LoadSettings.AnyNode || link.Name == name)];
         LoadLink[] up = [.. wanted.Where(static link => link.Socket is not null)];
         if (up.Length > 1 && question.Kind != LoadKind.Eventual && now < client.AvoidedUntil) { up = [.. up.Where(link => link != client.Avoided)]; }
         LoadLink link = up.Length > 0 ? up[_random.Below(up.Length)] : wanted[_random.Below(wanted.Length)];
-        client.Operation = _verdict.Asked(question, link.Name, now);
+        client.Operation = _verdict.RecordRequest(question, link.Name, now);
         if (up.Length > 0) { link.Ask(client); }
         else { Ended(client, new(LoadOutcome.Refused), BenchClock.Now()); }
     }
 
-    private void Ended(LoadClient client, LoadAnswer answer, long clock)
+    private void Ended(LoadClient client, LoadResponse answer, long clock)
     {
         LoadOperation operation = client.Operation!;
         long now = Math.Max(Micros(clock), operation.Invoked);
-        _verdict.Ended(operation, answer, now);
+        _verdict.RecordCompletion(operation, answer, now);
         if (answer.Outcome == LoadOutcome.Unknown) { (client.Avoided, client.AvoidedUntil) = (client.Link, now + Avoidance); }
         (client.Operation, client.Link) = (null, null);
         client.Turn++;
-        if (!operation.Question.IsLast) { client.Next = _plan.After(Settings, operation.Invoked); }
+        if (!operation.Request.IsFinalRead) { client.Next = _plan.NextRequestTime(Settings, operation.Invoked); }
         else if (answer.Outcome == LoadOutcome.Ok) { client.Next = now; }
         else
         {
             client.Next = now + Pause;
-            if (now < _lastReadsUntil) { _plan.ReadAgain([operation.Question.Key]); }
+            if (now < _lastReadsUntil) { _plan.QueueFinalReads([operation.Request.Key]); }
         }
     }
 }

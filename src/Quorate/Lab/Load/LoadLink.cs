@@ -18,7 +18,7 @@ internal sealed class LoadClient(int number)
     public LoadLink? Link { get; set; }
 
     /// <summary>What has come of the answer, before its status.</summary>
-    public LoadAnswer Answer { get; set; }
+    public LoadResponse Answer { get; set; }
 
     /// <summary>Counts its questions: answers to earlier ones are none of its business any more.</summary>
     public uint Turn { get; set; }
@@ -39,7 +39,7 @@ internal sealed class LoadClient(int number)
 /// <param name="requests">Makes the messages.</param>
 /// <param name="clients">All of them, by number.</param>
 /// <param name="ended">Is told what a client hears, at which nanosecond of <see cref="BenchClock"/>.</param>
-internal sealed class LoadLink(string name, Uri url, LoadRequests requests, IReadOnlyList<LoadClient> clients, Action<LoadClient, LoadAnswer, long> ended) : IBenchLoad, IDisposable
+internal sealed class LoadLink(string name, Uri url, LoadRequests requests, IReadOnlyList<LoadClient> clients, Action<LoadClient, LoadResponse, long> ended) : IBenchLoad, IDisposable
 {
     private const long Again = 100_000_000; // Nanoseconds between two attempts to connect.
     private const int MostForgotten = 64; // Questions without an answer that a connection may carry.
@@ -116,7 +116,7 @@ internal sealed class LoadLink(string name, Uri url, LoadRequests requests, IRea
     public ReadOnlySpan<byte> Take(long start, out BenchTicket ticket)
     {
         LoadClient client = _waiting.Dequeue().Client;
-        LoadQuestion question = client.Operation!.Question;
+        LoadRequest question = client.Operation!.Request;
         ticket = new(requests.StepOf(question), (uint)client.Number, client.Turn);
         return requests.MessageOf(question);
     }
@@ -124,7 +124,7 @@ internal sealed class LoadLink(string name, Uri url, LoadRequests requests, IRea
     /// <inheritdoc/>
     public string? Judge(in BenchTicket ticket, long start, ReadOnlySpan<byte> answer)
     {
-        if (IsAwaited(ticket, out LoadClient client)) { client.Answer = LoadRequests.Read(client.Operation!.Question, answer); }
+        if (IsAwaited(ticket, out LoadClient client)) { client.Answer = LoadRequests.Read(client.Operation!.Request, answer); }
         return null;
     }
 
@@ -140,7 +140,7 @@ internal sealed class LoadLink(string name, Uri url, LoadRequests requests, IRea
     {
         if (IsAwaited(ticket, out LoadClient client))
         {
-            bool hadNoEffect = client.Operation!.Question.Kind != LoadKind.Write || Refusals.Contains(kind);
+            bool hadNoEffect = client.Operation!.Request.Kind != LoadKind.Write || Refusals.Contains(kind);
             ended(client, new(hadNoEffect ? LoadOutcome.Refused : LoadOutcome.Unknown), BenchClock.Now());
         }
         else

@@ -42,10 +42,10 @@ internal sealed class LoadRequests
     };
 
     /// <summary>How a question is sent.</summary>
-    public BenchStep StepOf(in LoadQuestion question) => question.Kind switch { LoadKind.Write => _write, LoadKind.Linearizable => _linearizable, _ => _eventual };
+    public BenchStep StepOf(in LoadRequest question) => question.Kind switch { LoadKind.Write => _write, LoadKind.Linearizable => _linearizable, _ => _eventual };
 
     /// <summary>Its message. Valid until the next call.</summary>
-    public ReadOnlySpan<byte> MessageOf(LoadQuestion question)
+    public ReadOnlySpan<byte> MessageOf(LoadRequest question)
     {
         RequestTemplate template = StepOf(question).Template;
         ReadOnlySpan<byte> message = template.For((uint)question.Key, (uint)question.Key);
@@ -57,7 +57,7 @@ internal sealed class LoadRequests
     }
 
     /// <summary>What an answer says.</summary>
-    public static LoadAnswer Read(in LoadQuestion question, ReadOnlySpan<byte> answer)
+    public static LoadResponse Read(in LoadRequest question, ReadOnlySpan<byte> answer)
     {
         for (var fields = new ProtoWalker(answer); fields.Next();)
         {

@@ -31,7 +31,7 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
     public ProcessLoad(ProcessLab lab)
     {
         _lab = lab;
-        Verdict = new LiveVerdict(() => Faults());
+        Verdict = new LiveChecker(() => Faults());
         long began = BenchClock.Now() - ((DateTimeOffset.UtcNow - lab.Began).Ticks * 100);
         _clients = new LoadClients(lab.Nodes.Zip(lab.LoadUrls), Verdict, began);
         Routes =
@@ -48,7 +48,7 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
     public ImmutableArray<DashboardRoute> Routes { get; }
 
     /// <summary>Judges what the clients are told.</summary>
-    public LiveVerdict Verdict { get; }
+    public LiveChecker Verdict { get; }
 
     /// <inheritdoc/>
     public void AddTo(JsonObject scene) => Verdict.AddTo(scene, _clients.Settings, _clients.Now);
@@ -73,7 +73,7 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
         Change(_clients.Settings with { IsOn = false });
         ReadAgain();
         for (DateTimeOffset until = DateTimeOffset.UtcNow + within; !_clients.IsIdle && DateTimeOffset.UtcNow < until;) { await Task.Delay(20); }
-        Verdict.Judge();
+        Verdict.Check();
         return _clients.IsIdle;
     }
 
@@ -107,7 +107,7 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
     {
         while (!_end.WaitOne(JudgeEvery))
         {
-            Verdict.Judge();
+            Verdict.Check();
             if (Verdict.IsViolated) { Change(_clients.Settings with { IsOn = false }); }
             CleanUp();
 
@@ -135,7 +135,7 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
     {
         lock (_gate)
         {
-            if (!_clients.IsIdle || !Verdict.IsSettled || Verdict.IsViolated) { return; }
+            if (!_clients.IsIdle || !Verdict.IsFullyChecked || Verdict.IsViolated) { return; }
             if (Faults().Any(static fault => fault.To == long.MaxValue)) { return; }
             if (_needsFinalReads) { ReadAgain(); }
             else if (_clients.HasKeys) { _pendingDelete = _clients.RetireKeys(); }
@@ -174,7 +174,7 @@ internal sealed class ProcessLoad : ILabPart, IAsyncDisposable
 
     private ValueTask<DashboardAnswer> JudgeEventualReads(DashboardRequest request)
     {
-        JsonObject verdict = Verdict.JudgeEventualReads();
+        JsonObject verdict = Verdict.CheckEventualReads();
         _judgesEventualReads = true;
         return new(DashboardAnswer.Json(verdict));
     }

@@ -29,7 +29,7 @@ internal sealed class ReplayNames
     }
 
     /// <summary>Returns a recorded load with the names of the replay.</summary>
-    public LoadSettings Map(LoadSettings load) => load with { Ask = Map(load.Ask) };
+    public LoadSettings Map(LoadSettings load) => load with { TargetNode = Map(load.TargetNode) };
 
     private string Map(string name) => _actual.GetValueOrDefault(name, name);
 }

@@ -14,7 +14,7 @@ internal static class RunExport
     /// <summary>Makes the zip.</summary>
     /// <param name="run">Its steps.</param>
     /// <param name="verdict">Knows what the clients heard.</param>
-    public static byte[] Create(RunFile run, LiveVerdict verdict)
+    public static byte[] Create(RunFile run, LiveChecker verdict)
     {
         bool hasEventualReads = run.Load.HasEventualReads || run.Steps.Any(static step => step.Load is { HasEventualReads: true });
         string command = CommandOf(run);
@@ -22,10 +22,10 @@ internal static class RunExport
         using (var zip = new ZipArchive(bytes, ZipArchiveMode.Create, leaveOpen: true))
         {
             Add(zip, "run.json", run.ToText());
-            Add(zip, "README.txt", Readme(run, verdict.Sentence, command, hasEventualReads));
+            Add(zip, "README.txt", Readme(run, verdict.Summary, command, hasEventualReads));
             Add(zip, "test.sh", ShellTest(command));
             Add(zip, "RunTests.cs", UnitTest(command));
-            var about = new JsonObject { ["lab"] = run.Mode, ["verdict"] = verdict.Sentence };
+            var about = new JsonObject { ["lab"] = run.Mode, ["verdict"] = verdict.Summary };
             verdict.WriteHistory(new Unhurried(zip.CreateEntry(History, CompressionLevel.Fastest).Open()), about, withEventualReads: false);
             if (hasEventualReads)
             {

@@ -60,7 +60,7 @@ internal sealed class RunReplay : IDisposable
         }
 
         var problems = new List<string>();
-        RunFile? run = RunFileReader.Read(SavedText.ToUtf8(bytes), problems);
+        RunFile? run = RunFileReader.Read(TextFileDecoder.ToUtf8(bytes), problems);
         if (run is not null && alsoWrong is not null) { problems.AddRange(alsoWrong(run)); }
         if (problems.Count == 0) { return run!; }
         throw new CliException(ExitCode.Usage, $"{path} is not a valid run file:\n  {string.Join("\n  ", problems)}");
@@ -133,12 +133,12 @@ internal sealed class RunReplay : IDisposable
         {
             string path = Path.Combine(Path.GetTempPath(), string.Create(CultureInfo.InvariantCulture, $"quorate-{DateTimeOffset.UtcNow:yyyyMMdd-HHmmss}.zip"));
             File.WriteAllBytes(path, RunExport.Create(_load.ToFile(), _load.Verdict));
-            Lines.Enqueue($"{_load.Verdict.Sentence}\n{explanation}");
+            Lines.Enqueue($"{_load.Verdict.Summary}\n{explanation}");
             Lines.Enqueue($"This is a bug in Quorate. Please report it and attach {path}.");
             return ExitCode.Integrity;
         }
 
-        if (_run.JudgesEventualReads) { verdict = _load.Verdict.JudgeEventualReads(); }
+        if (_run.JudgesEventualReads) { verdict = _load.Verdict.CheckEventualReads(); }
         Lines.Enqueue((string)verdict["text"]!);
         if (verdict["picture"] is { } picture)
         {

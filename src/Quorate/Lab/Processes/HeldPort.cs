@@ -26,7 +26,7 @@ internal sealed class HeldPort : IDisposable
             _socket.Dispose();
         }
 
-        if (!Platform.CanHoldPorts) { _socket.Dispose(); }
+        if (!Platform.CanReservePorts) { _socket.Dispose(); }
     }
 
     /// <summary>Its number.</summary>

@@ -54,7 +54,7 @@ internal sealed class PeerLinks : IDisposable
     private RelayedLink Link(int caller, int called) => new(_ways[caller, called], _ways[called, caller], IsSingle: true);
 
     // Who only asks something, as each does who starts, is no peer yet, and does not say who it is.
-    private RelayedLink? LinkOf(ReadOnlySpan<byte> start, int called, Func<NodeId, int> indexOf) => PeerHandshake.CallerOf(start) is not var (id, isForCalls)
+    private RelayedLink? LinkOf(ReadOnlySpan<byte> start, int called, Func<NodeId, int> indexOf) => PeerHandshake.PeekCaller(start) is not var (id, isForCalls)
         ? null
         : indexOf(id) is >= 0 and var caller && caller != called ? Link(caller, called) with { IsSingle = !isForCalls } : new(new Way(), new Way(), IsSingle: false);
 }

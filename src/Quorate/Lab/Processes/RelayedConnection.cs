@@ -46,7 +46,7 @@ internal sealed class RelayedConnection(Socket caller) : IDisposable
             Thread.Sleep(GlanceMicroseconds / 1000);
         }
 
-        Platform.FailFast(_called, "localhost");
+        Platform.DisableLoopbackSynRetries(_called, "localhost");
         _called.Connect(called());
         RelayPipe there = new(caller, _called, Link.There);
         RelayPipe back = new(_called, caller, Link.Back);

@@ -113,7 +113,7 @@ internal sealed class SimLab : ILab, IAsyncDisposable
     }
 
     private async ValueTask<DashboardAnswer> JudgeAsync(DashboardRequest request) => await AskAsync(static stage => stage.Shown.Run.Verdict, null) is { } verdict
-        ? DashboardAnswer.Json(verdict.JudgeEventualReads())
+        ? DashboardAnswer.Json(verdict.CheckEventualReads())
         : DashboardAnswer.Refuse(StatusCodes.Status409Conflict, NoRun);
 
     private async ValueTask<DashboardAnswer> ExportAsync(DashboardRequest request) => await AskAsync(static stage => RunExport.Create(stage.Export(), stage.Shown.Run.Verdict), null) is { } zip

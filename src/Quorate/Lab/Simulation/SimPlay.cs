@@ -51,8 +51,8 @@ internal sealed class SimPlay : IDisposable
     private (LabOutcome Outcome, ImmutableArray<string> Who) Do(LabStep recorded)
     {
         LabStep step = _names.Map(recorded, SimSteps.LeaderOf(Run));
-        string ask = _names.Map(_load).Ask;
-        if (ask != Run.Load.Ask) { Run.ChangeLoad(Run.Load with { Ask = ask }, isNew: false); }
+        string ask = _names.Map(_load).TargetNode;
+        if (ask != Run.Load.TargetNode) { Run.ChangeLoad(Run.Load with { TargetNode = ask }, isNew: false); }
         return SimSteps.Do(Run, step);
     }
 

@@ -291,7 +291,7 @@ internal sealed class SimStage : IDisposable
         TimeSpan left = JudgeEvery - Stopwatch.GetElapsedTime(_judged.At);
         if (left > TimeSpan.Zero) { return left; }
         _judged = (Stopwatch.GetTimestamp(), Now);
-        _judging = Task.Run(_play.Run.Verdict.Judge);
+        _judging = Task.Run(_play.Run.Verdict.Check);
         return Frame;
     }
 }

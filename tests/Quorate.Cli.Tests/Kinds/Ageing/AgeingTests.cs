@@ -183,13 +183,13 @@ public sealed class AgeingTests : IAsyncDisposable
         var until = new Dictionary<ShardId, long>();
         await OnLeadersAsync(shards, (core, shard) =>
             core.ClockOf(shard) is { } now && until.TryAdd(shard, now + (long)time.TotalMilliseconds));
-        await OnLeadersAsync(shards, (core, shard) => core.PassTime(shard, until[shard], date: 0));
+        await OnLeadersAsync(shards, (core, shard) => core.AdvanceClock(shard, until[shard], date: 0));
         await SkippingClock.SkipAsync([_clock], time, async () =>
         {
             DateTimeOffset date = _clock.GetUtcNow();
             await Eventually.TrueAsync(() => Nodes.All(node => node.AgreedTime >= date));
             await OnLeadersAsync(
-                shards, (core, shard) => core.PassTime(shard, until[shard], date.ToUnixTimeMilliseconds()));
+                shards, (core, shard) => core.AdvanceClock(shard, until[shard], date.ToUnixTimeMilliseconds()));
         });
         AssertNoErrors();
     }

@@ -62,7 +62,7 @@ public sealed class RightsMatrixTests
             await RunAsync(cluster, "role delete revoked", "user revoke-role demoted demoted", "user delete deleted");
             await RealTime.PassAsync((int)rows.RevocationDelay.TotalMilliseconds);
             await CheckAsync("later-secret", static user => user.Later ?? user.Has);
-            Assert.False(cluster.NodeOf("b").Shows(cluster.NodeOf("b").Keyspaces.Find(name)!.Shard));
+            Assert.False(cluster.NodeOf("b").CanServe(cluster.NodeOf("b").Keyspaces.Find(name)!.Shard));
 
             // The allowed users look first, so a secret has had its time to reach the others.
             async Task CheckAsync(string secret, Func<User, Need> has)

@@ -167,7 +167,7 @@ internal sealed class ScriptCluster
 
             foreach (ScriptNode node in nodes.Where(static node => node.IsUp))
             {
-                foreach (ReplicaId to in node.Core.SnapshotsWanted)
+                foreach (ReplicaId to in node.Core.ReplicasNeedingSnapshot)
                 {
                     isDone = false;
                     SendSnapshot(node, to, node.Applied.Index);

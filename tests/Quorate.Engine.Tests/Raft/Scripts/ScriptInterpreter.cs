@@ -30,7 +30,7 @@ internal sealed class ScriptInterpreter
             "tick-election" => c => Tick(c, _cluster.Node(c.Replica(0)).Options.ElectionTicks),
             "campaign" => c => Do(c, "campaigns", static core => core.Campaign()),
             "forget-leader" => c => Do(c, "forgets its leader", static core => core.ForgetLeader()),
-            "leader-unreachable" => c => Do(c, "loses the connection to its leader", static core => core.LeaderUnreachable()),
+            "leader-unreachable" => c => Do(c, "loses the connection to its leader", static core => core.ReportLeaderUnreachable()),
             "transfer-leadership" => TransferLeadership,
             "propose" => Propose,
             "propose-membership" => ProposeMembership,
@@ -142,7 +142,7 @@ internal sealed class ScriptInterpreter
             PreVote = command.Flag("pre-vote", defaults.PreVote),
             CheckQuorum = command.Flag("check-quorum", defaults.CheckQuorum),
         };
-        return options.Problems().FirstOrDefault() is { } problem ? throw command.Wrong(problem) : options;
+        return options.Validate().FirstOrDefault() is { } problem ? throw command.Wrong(problem) : options;
     }
 
     // elect N [M...]: N wins an election, among M if given, and all of them learn what is committed. Preparation only.
@@ -342,7 +342,7 @@ internal sealed class ScriptInterpreter
         {
             string inflight = follower.InflightMessages == 0 ? "" : $" inflight={follower.InflightMessages}";
             string paused = follower.Paused ? " paused" : "";
-            string wants = core.SnapshotsWanted.Contains(follower.Id) ? " wants a snapshot" : "";
+            string wants = core.ReplicasNeedingSnapshot.Contains(follower.Id) ? " wants a snapshot" : "";
             _cluster.Say(
                 $"{follower.Id}: {follower.State} match={follower.Match} next={follower.Next}{inflight}{paused}{wants}");
         }

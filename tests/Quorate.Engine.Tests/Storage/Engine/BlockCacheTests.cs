@@ -46,11 +46,11 @@ public sealed class BlockCacheTests
         var cache = new BlockCache(Size);
         using StorageEngine engine = Filled(cache);
         ReadEverything(engine);
-        cache.Yield(Size);
+        cache.ShrinkBy(Size);
         Assert.InRange(cache.Bytes, 1, Size / 4);
         ReadEverything(engine);
         Assert.InRange(cache.Bytes, 1, Size / 4);
-        cache.Yield(0);
+        cache.ShrinkBy(0);
         ReadEverything(engine);
         Assert.InRange(cache.Bytes, Size / 2, Size);
     }
@@ -136,7 +136,7 @@ public sealed class BlockCacheTests
         ReadEverything(compacted);
         using (IReadView view = compacted.OpenReadView())
         {
-            compacted.RequestCompaction();
+            compacted.RequestCompactAll();
             RunJobs(compacted);
             Assert.Equal(2 * oneTable, cache.Bytes);
             Assert.True(view.TryGet(Key(0), out _));
@@ -157,14 +157,14 @@ public sealed class BlockCacheTests
         const int Offsets = 200;
         var cache = new BlockCache(256 * BlockBytes);
         var random = new Random(1);
-        ulong[] files = [cache.NewFile(false), cache.NewFile(false), cache.NewFile(false), cache.NewFile(true)];
+        ulong[] files = [cache.NewFileId(false), cache.NewFileId(false), cache.NewFileId(false), cache.NewFileId(true)];
         int CountOf(ulong file) => Enumerable.Range(0, Offsets).Count(offset => cache.Contains(file, offset));
         for (int round = 0; round < 40; round++)
         {
             for (int i = 0; i < 500; i++)
             {
                 var block = new Block(BlockBytes);
-                cache.Add(files[random.Next(files.Length)], random.Next(Offsets), block, isScanned: i % 2 == 0);
+                cache.Add(files[random.Next(files.Length)], random.Next(Offsets), block, isLowPriority: i % 2 == 0);
                 block.Release();
             }
 

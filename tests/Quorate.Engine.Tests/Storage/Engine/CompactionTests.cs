@@ -37,7 +37,7 @@ public sealed class CompactionTests
         Array.Fill(inputs, []);
         inputs[4] = [newer];
         var merge = new Compaction(tables, fromLevel: 4, toLevel: 5, [.. inputs]);
-        Assert.Equal(holdsAll, merge.HoldsAllOf("keyP"u8));
+        Assert.Equal(holdsAll, merge.InputsCoverPrefix("keyP"u8));
     }
 
     // Goal: a file whose range only covers the prefix, and has none of its keys, does not keep deletions for ever.
@@ -48,7 +48,7 @@ public sealed class CompactionTests
         TableFile around = Table("aaaa-1", "zzzz-1");
         ImmutableArray<ImmutableArray<TableFile>> levels = [[around], [], [], [], [merged], [], [around]];
         ImmutableArray<ImmutableArray<TableFile>> inputs = [[], [], [], [], [merged], [], []];
-        Assert.True(new Compaction(new TableSet(levels), 4, 5, inputs).HoldsAllOf("keyP"u8));
+        Assert.True(new Compaction(new TableSet(levels), 4, 5, inputs).InputsCoverPrefix("keyP"u8));
     }
 
     private TableFile Table(params string[] keys)

@@ -32,9 +32,10 @@ public sealed class CompressedTableTests
         Assert.All(reports, report => Assert.Empty(report.Damage));
         Assert.Equal([1u, 2u], Versions(disk));
         Assert.True(reports[1].Length < reports[0].Length / 2, $"{reports[0].Length} bytes became {reports[1].Length}");
-        Assert.All(reports[0].Blocks, block => Assert.Equal(block.Length, block.UnpackedLength));
-        Assert.Contains(reports[1].Blocks, block => block.Kind == "data" && block.UnpackedLength > 2 * block.Length);
-        Assert.All(reports[1].Blocks.Where(block => block.Kind != "data"), block => Assert.Equal(block.Length, block.UnpackedLength));
+        Assert.All(reports[0].Blocks, block => Assert.Equal(block.Length, block.UncompressedLength));
+        Assert.Contains(
+            reports[1].Blocks, block => block.Kind == "data" && block.UncompressedLength > 2 * block.Length);
+        Assert.All(reports[1].Blocks.Where(block => block.Kind != "data"), block => Assert.Equal(block.Length, block.UncompressedLength));
     }
 
     // Goal: levels above the first compressed one are written as they are, those from it on are compressed.
@@ -45,7 +46,7 @@ public sealed class CompressedTableTests
         using StorageEngine engine = Open(disk, compressFrom: 1);
         Fill(engine, from: 0);
         Assert.Equal([1u], Versions(disk));
-        engine.RequestCompaction();
+        engine.RequestCompactAll();
         Run(engine);
         Assert.Equal([2u], Versions(disk));
     }

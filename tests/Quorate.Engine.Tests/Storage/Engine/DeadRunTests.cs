@@ -40,8 +40,8 @@ public sealed class DeadRunTests : IDisposable
             Publish();
         }
 
-        _engine.LearnDeadRuns();
-        _engine.LearnDeadRuns();
+        _engine.PublishDeadRuns();
+        _engine.PublishDeadRuns();
         (int rows, long skips) = Scan(isForward);
         Assert.Equal(writesMeanwhile ? 21 : 20, rows);
         Assert.InRange(skips, 1, StepsOver(rows));
@@ -53,10 +53,10 @@ public sealed class DeadRunTests : IDisposable
     public void Consecutive_rows_in_a_run_leave_no_runs_between_them(int step)
     {
         var index = new DeadRunIndex(static () => 0);
-        index.Found(new([1, 0], [1, 255]), sequence: 0, new(index, null, IsOwner: true));
-        index.Written([1, 128]);
+        index.ReportRun(new([1, 0], [1, 255]), sequence: 0, new(index, null, IsWriter: true));
+        index.OnPut([1, 128]);
         long bytes = index.Runs!.Bytes;
-        for (int i = 1; i < 100; i++) { index.Written([1, (byte)(128 + (i * step))]); }
+        for (int i = 1; i < 100; i++) { index.OnPut([1, (byte)(128 + (i * step))]); }
 
         Assert.Equal(bytes, index.Runs!.Bytes);
     }
@@ -109,7 +109,7 @@ public sealed class DeadRunTests : IDisposable
                     case 2: world.DeleteRange(keys[0], keys[^1]); break;
                     case 3 or 4: world.Put(keys[0], $"{step}"); break;
                     case 5: world.Publish(); break;
-                    case 6: world.Engine.LearnDeadRuns(); break;
+                    case 6: world.Engine.PublishDeadRuns(); break;
                     case 7: world.Settle(); break;
                     case 8: wrong = world.First(keys[0]) ?? world.Scan(keys[0], keys[^1]); break;
                     case 9:

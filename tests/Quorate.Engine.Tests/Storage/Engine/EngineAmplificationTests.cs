@@ -27,7 +27,7 @@ public sealed class EngineAmplificationTests(ITestOutputHelper output)
     public void Random_overwrites_cost_few_rewrites_and_little_space(int skipRecords)
     {
         var random = new Prng(1);
-        var load = new Load(Options with { SkipRecords = skipRecords }, output);
+        var load = new Load(Options with { MinSkippableRecords = skipRecords }, output);
         for (int i = 0; i < 60_000; i++) { load.Put(random.Below(20_000), isFlushed: false); }
         load.Report("random");
         Assert.InRange(load.Amplification, 1, 9.2);

@@ -64,7 +64,7 @@ public sealed class EngineCrashSweepTests
             using var recovered = EngineWorld.Recover(world, left, script.Flushed);
             recovered.Put("k999", "after");
             recovered.Publish();
-            recovered.Engine.RequestReclaim();
+            recovered.Engine.RequestFullCompaction();
             recovered.Settle();
             Assert.Null(recovered.Reopen(crashSeed: 0));
             using EngineCheckpoint now = recovered.Engine.OpenCheckpoint();
@@ -110,15 +110,15 @@ public sealed class EngineCrashSweepTests
             world.DeleteRange("k110", "k170");
             world.Put("k150", "again");
             Flush(world);
-            world.Engine.RequestReclaim();
+            world.Engine.RequestFullCompaction();
             Run(world);
             checkpoint.Dispose();
             Run(world);
             world.Put("k001", "last");
             Flush(world);
-            world.Engine.RequestCompaction();
+            world.Engine.RequestCompactAll();
             Run(world);
-            world.Engine.RequestReclaim();
+            world.Engine.RequestFullCompaction();
             Run(world);
             Changes = disk.Changes;
         }
@@ -132,7 +132,7 @@ public sealed class EngineCrashSweepTests
                 if (!isThere) { continue; }
                 using var copy = StorageEngine.Open(left, directory, Small, EngineWorld.Keys);
                 Assert.Null(EngineWorld.Compare(copy, model, "", ""));
-                copy.RequestReclaim();
+                copy.RequestFullCompaction();
                 while (copy.NextJob() is { } job)
                 {
                     job.Run();

@@ -184,7 +184,7 @@ public sealed class EngineDamageTests
         string path = Tables(disk)[0];
         disk.FlipBit(path, 100);
         using var engine = StorageEngine.Open(disk, "shard", Small, EngineWorld.Keys);
-        engine.RequestCompaction();
+        engine.RequestCompactAll();
         EngineJob job = engine.NextJob()!;
         Assert.Equal(path, Assert.Throws<CorruptFileException>(job.Run).FilePath);
         engine.Complete(job, failed: true);

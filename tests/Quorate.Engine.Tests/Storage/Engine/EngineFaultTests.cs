@@ -129,8 +129,8 @@ public sealed class EngineFaultTests
             }
 
             world?.CloseAll();
-            disk.Mend();
-            disk.Exit();
+            disk.ClearFaults();
+            disk.ExitProcess();
             if (world is null) { continue; }
             using var next = EngineWorld.Recover(world, disk, flushed);
             Write(next, from: 50, count: 30);
@@ -157,7 +157,7 @@ public sealed class EngineFaultTests
             }
         }
 
-        world.Engine.RequestCompaction();
+        world.Engine.RequestCompactAll();
         world.Settle();
     }
 

@@ -41,7 +41,7 @@ public sealed class EngineFormatTests
             Convert.ToHexStringLower(disk.ReadAll("s/MANIFEST").AsSpan(8192, 40)));
         TableReport report = TableInspector.Inspect(disk, "s/0000000000000001.sst");
         Assert.Empty(report.Damage);
-        InspectedRange range = Assert.Single(report.Deleted);
+        InspectedRange range = Assert.Single(report.RangeTombstones);
         Assert.Equal(("b", "q"), (EngineWorld.Text(range.Lower.Span), EngineWorld.Text(range.Upper.Span)));
         ManifestReport manifest = ManifestInspector.Inspect(disk, "s/MANIFEST");
         Assert.Empty(manifest.Damage);
@@ -77,7 +77,7 @@ public sealed class EngineFormatTests
         Assert.Empty(ValueInspector.Inspect(disk, "s/0000000000000001.val").Damage);
         TableReport table = TableInspector.Inspect(disk, "s/0000000000000001.sst");
         Assert.Empty(table.Damage);
-        Assert.Equal(new InspectedUse("0000000000000001.val", 37, 1, 13), Assert.Single(table.Elsewhere));
+        Assert.Equal(new InspectedValueFileUse("0000000000000001.val", 37, 1, 13), Assert.Single(table.Separated));
     }
 
     [Fact]
@@ -178,7 +178,7 @@ public sealed class EngineFormatTests
     }
 
     // The file and the manifest of the design page.
-    private static SimDisk Example(Action<StorageEngine>? last = null, KeyTime? writtenAt = null, KeyTest? isBulk = null)
+    private static SimDisk Example(Action<StorageEngine>? last = null, KeyTime? writtenAt = null, KeyPredicate? isBulk = null)
     {
         var disk = new SimDisk();
         var keys = new EngineKeys(static key => Math.Min(4, key.Length), static _ => null, WrittenAt: writtenAt, IsBulk: isBulk);

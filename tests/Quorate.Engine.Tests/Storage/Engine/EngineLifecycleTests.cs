@@ -28,7 +28,7 @@ public sealed class EngineLifecycleTests
         EngineCheckpoint checkpoint = world.Engine.OpenCheckpoint();
 
         Fill(world, "b");
-        world.Engine.RequestCompaction();
+        world.Engine.RequestCompactAll();
         world.Settle();
         Assert.All(before, name => Assert.Contains(name, Tables(world)));
         Assert.Null(world.ReadViews("k1"));
@@ -87,14 +87,14 @@ public sealed class EngineLifecycleTests
         drops = true;
         using (IReadView view = engine.OpenReadView())
         {
-            engine.RequestReclaim();
+            engine.RequestFullCompaction();
             Run(engine, out int merges);
             Assert.True(merges > 5, $"{merges} merges");
-            Assert.True(engine.HeldBytes > 0);
+            Assert.True(engine.ObsoleteBytes > 0);
         }
 
         Run(engine, out _);
-        Assert.Equal(0, engine.HeldBytes);
+        Assert.Equal(0, engine.ObsoleteBytes);
         Assert.Empty(before.Intersect(disk.List("shard")));
         Assert.Equal(270, dropped.Count);
         Assert.Equal(30, engine.Records);
@@ -144,12 +144,12 @@ public sealed class EngineLifecycleTests
         world.Settle();
         using (IReadView view = world.Engine.OpenReadView())
         {
-            Assert.False(world.Engine.Rest());
+            Assert.False(world.Engine.ReleaseIdleResources());
             Assert.NotEmpty(world.Disk.OpenFiles);
             Assert.StartsWith("b", EngineWorld.Get(view, "k10"), StringComparison.Ordinal);
         }
 
-        Assert.True(world.Engine.Rest());
+        Assert.True(world.Engine.ReleaseIdleResources());
         Assert.Empty(world.Disk.OpenFiles);
         Parallel.For(0, 16, i =>
         {
@@ -159,12 +159,12 @@ public sealed class EngineLifecycleTests
         });
         Assert.Equal(world.Disk.OpenFiles.Count, world.Disk.OpenFiles.Distinct().Count()); // None of them twice.
 
-        Assert.True(world.Engine.Rest());
-        Assert.False(world.Engine.Rest());
+        Assert.True(world.Engine.ReleaseIdleResources());
+        Assert.False(world.Engine.ReleaseIdleResources());
         Fill(world, "c");
-        world.Engine.RequestCompaction();
+        world.Engine.RequestCompactAll();
         world.Settle();
-        Assert.True(world.Engine.Rest());
+        Assert.True(world.Engine.ReleaseIdleResources());
         Assert.Null(world.Reopen(crashSeed: 0));
         Assert.StartsWith("c", EngineWorld.Get(world.Engine, "k10"), StringComparison.Ordinal);
     }
@@ -177,7 +177,7 @@ public sealed class EngineLifecycleTests
         Fill(world, "a");
         Fill(world, "b");
         world.Settle();
-        world.Engine.RequestCompaction();
+        world.Engine.RequestCompactAll();
         EngineJob job;
         while ((job = world.Engine.NextJob()!).Name != "clean")
         {
@@ -203,12 +203,12 @@ public sealed class EngineLifecycleTests
         {
             Fill(world, "b");
             world.Settle();
-            Assert.False(world.Engine.Rest());
+            Assert.False(world.Engine.ReleaseIdleResources());
             Assert.NotEmpty(world.Disk.OpenFiles);
         }
 
         world.Settle();
-        Assert.True(world.Engine.Rest());
+        Assert.True(world.Engine.ReleaseIdleResources());
     }
 
     // Goal: files that were closed when a view was opened can be read by it though something was flushed since, and the engine is gone with its directory.
@@ -218,7 +218,7 @@ public sealed class EngineLifecycleTests
         using var world = new EngineWorld(Small with { Level0Files = 100, Level1Bytes = 1024 * 1024 }); // No merge, which would open them.
         Fill(world, "a");
         world.Settle();
-        Assert.True(world.Engine.Rest());
+        Assert.True(world.Engine.ReleaseIdleResources());
         using IReadView view = world.Engine.OpenReadView();
         Fill(world, "b");
         world.Settle();
@@ -237,8 +237,8 @@ public sealed class EngineLifecycleTests
         IReadView first = world.Engine.OpenReadView();
         Assert.Equal("1", EngineWorld.Get(first, "a"));
         _ = first.Flushed;
-        first.GiveBack();
-        first.GiveBack();
+        first.Recycle();
+        first.Recycle();
         Assert.Throws<ObjectDisposedException>(() => first.TryGet("a"u8, out _));
 
         world.Put("a", "2");
@@ -365,7 +365,7 @@ public sealed class EngineLifecycleTests
         world.Settle();
         Assert.Null(world.Reopen(crashSeed: 0));
         foreach (string key in keys) { Assert.Null(world.Get(key)); }
-        world.Engine.RequestCompaction();
+        world.Engine.RequestCompactAll();
         world.Settle();
         Assert.Null(world.Scan("", ""));
     }
@@ -380,7 +380,7 @@ public sealed class EngineLifecycleTests
         world.Publish();
         world.Engine.RequestFlush();
         world.Settle();
-        world.Engine.RequestCompaction();
+        world.Engine.RequestCompactAll();
         world.Settle();
         string table = Assert.Single(Tables(world));
         TableReport report = TableInspector.Inspect(world.Disk, $"shard/{table}");
@@ -419,7 +419,7 @@ public sealed class EngineLifecycleTests
 
         Assert.Equal(60, asked.Count);
         told = false;
-        engine.RequestCompaction();
+        engine.RequestCompactAll();
         EngineJob all = engine.NextJob()!;
         all.Run();
         Assert.True(told);

@@ -132,14 +132,14 @@ internal sealed record EngineStep(string Name, string A = "", string B = "", int
             case "take-jobs": world.TakeJobs(N); return null;
             case "run-job": world.RunJob(N); return null;
             case "flush": world.Engine.RequestFlush(); return null;
-            case "compact": world.Engine.RequestCompaction(); return null;
+            case "compact": world.Engine.RequestCompactAll(); return null;
             case "reclaim":
-                world.Engine.RequestReclaim((ValueErasure)(world.Engine.Applied.Index.Value % 3));
+                world.Engine.RequestFullCompaction((ValueErasure)(world.Engine.Applied.Index.Value % 3));
                 return null;
             case "fail-jobs": world.FailJobs(N); return null;
             case "settle": world.Settle(); return null;
             case "keep-records": world.Engine.ResizeRecordCache(N == 3 << 14 ? 1 << 16 : N); return null;
-            case "rest": world.Engine.Rest(); return null;
+            case "rest": world.Engine.ReleaseIdleResources(); return null;
             case "checkpoint": world.OpenCheckpoint(); return null;
             case "install": return world.InstallCheckpoints();
             case "reopen": return world.Reopen(null);

@@ -43,7 +43,7 @@ public sealed class EngineScrubTests
         Complete(engine, engine.NextScrub(1)!);
         EngineJob half = engine.NextScrub(1)!;
         Assert.Null(engine.NextScrub(1));
-        engine.RequestCompaction();
+        engine.RequestCompactAll();
         Settle(engine);
         Complete(engine, half);
         Settle(engine);
@@ -109,7 +109,7 @@ public sealed class EngineScrubTests
             engine.RequestFlush();
             Settle(engine);
             if (file > 0) { continue; }
-            engine.RequestCompaction();
+            engine.RequestCompactAll();
             Settle(engine);
         }
 

@@ -233,7 +233,7 @@ internal sealed class EngineWorld : IDisposable
             model.Put(key, directory);
             engine.Publish(new(engine.Applied.Index + 1, new(7)));
             engine.RequestFlush();
-            if (_installs % 3 == 0) { engine.RequestCompaction(); }
+            if (_installs % 3 == 0) { engine.RequestCompactAll(); }
             while (engine.NextJob() is { } job)
             {
                 job.Run();

@@ -106,7 +106,7 @@ public sealed class GarbageTests : IDisposable
         _engine.Dispose();
         _engine = Open(isBulk);
         Fill();
-        _engine.RequestReclaim();
+        _engine.RequestFullCompaction();
         Look();
         Look();
         for (int i = 0; i < Rows / 2; i++) { _engine.Put(Key(i), "done"u8); }
@@ -137,11 +137,11 @@ public sealed class GarbageTests : IDisposable
     {
         Fill();
         Look();
-        long written = _engine.FlushedBytes + _engine.MergedBytes;
+        long written = _engine.FlushedBytes + _engine.CompactedBytes;
         for (int i = 0; i < Rows; i += 401) { _engine.Delete(Key(i)); }
         Publish();
         Look();
-        Assert.Equal(written, _engine.FlushedBytes + _engine.MergedBytes);
+        Assert.Equal(written, _engine.FlushedBytes + _engine.CompactedBytes);
     }
 
     // One revision deletes all keys, so the count of compacted revisions says nothing about the bytes.
@@ -151,7 +151,8 @@ public sealed class GarbageTests : IDisposable
         IStateMachine machine = Catalog.KeyValue.Create();
         _engine.Dispose();
         _engine = StorageEngine.Open(_disk, "keys", Small, new(
-            machine.FilterPrefixLength, machine.CreateCompactionFilter, machine.SortsNewestFirst, machine.WrittenAt));
+            machine.FilterPrefixLength, machine.CreateCompactionFilter, machine.SortsNewestFirst,
+            machine.WriteSequenceOf));
         var kv = new KeyValueHarness(machine, _engine);
         for (int i = 0; i < Rows; i++)
         {
@@ -165,7 +166,7 @@ public sealed class GarbageTests : IDisposable
         Assert.True(_engine.DiskBytes > Rows * ValueBytes);
         kv.Do(new KvCommand.Compact(machine.Revision, Physical: false));
         Publish();
-        _engine.LookForGarbage(hasForgotten: true, isShortOfSpace: false);
+        _engine.CheckForGarbage(filterDropsMore: true, isShortOfSpace: false);
         Look();
         Assert.InRange(_engine.DiskBytes + _engine.UnflushedBytes, 0, Rows * ValueBytes / 10);
     }
@@ -185,7 +186,7 @@ public sealed class GarbageTests : IDisposable
             for (int step = 0; step < 400; step++)
             {
                 string? wrong = EngineStep.Random(random).RunOn(world);
-                if (random.Chance(1, 8)) { world.Engine.LookForGarbage(true, isShortOfSpace: random.Chance(2, 3)); }
+                if (random.Chance(1, 8)) { world.Engine.CheckForGarbage(true, isShortOfSpace: random.Chance(2, 3)); }
                 if (random.Chance(1, 30)) { world.Settle(); }
                 if (random.Chance(1, 10)) { wrong ??= world.Scan("", ""); }
                 Assert.True(wrong is null, $"seed {seed}, step {step}: {wrong}");
@@ -232,7 +233,7 @@ public sealed class GarbageTests : IDisposable
     {
         for (int i = 0; i < 2; i++)
         {
-            _engine.LookForGarbage(hasForgotten: false, isShortOfSpace);
+            _engine.CheckForGarbage(filterDropsMore: false, isShortOfSpace);
             RunJobs();
         }
     }

@@ -40,13 +40,13 @@ public sealed class LargeValueTests
         using StorageEngine engine = Open();
         Fill(engine, keys);
         Overwrite(engine, keys, keys);
-        long before = engine.FlushedBytes + engine.MergedBytes;
+        long before = engine.FlushedBytes + engine.CompactedBytes;
         Overwrite(engine, keys, 2 * keys);
         double live = (double)keys * ValueBytes;
-        double written = (engine.FlushedBytes + engine.MergedBytes - before) / (2 * live);
+        double written = (engine.FlushedBytes + engine.CompactedBytes - before) / (2 * live);
         for (int pass = 0; pass < 3; pass++)
         {
-            engine.LookForGarbage(hasForgotten: false, isShortOfSpace: false);
+            engine.CheckForGarbage(filterDropsMore: false, isShortOfSpace: false);
             Settle(engine);
         }
 
@@ -63,12 +63,12 @@ public sealed class LargeValueTests
         using StorageEngine engine = Open();
         engine.Level = FeatureLevel.FifthRelease - 1;
         Fill(engine, 1000);
-        Assert.DoesNotContain(_disk.List("s"), ValueInspector.IsName);
+        Assert.DoesNotContain(_disk.List("s"), ValueInspector.IsValueFileName);
 
         // The upgrade rewrites nothing, but later compactions separate the old values.
         engine.Level = FeatureLevel.FifthRelease;
         Assert.Null(engine.NextJob());
-        engine.RequestReclaim();
+        engine.RequestFullCompaction();
         Settle(engine);
         Assert.InRange(BytesOf(".sst"), 1, BytesOf(".val") / 10);
     }
@@ -104,11 +104,11 @@ public sealed class LargeValueTests
     {
         using StorageEngine engine = Open();
         Fill(engine, 500);
-        string[] files = [.. _disk.List("s").Where(ValueInspector.IsName)];
+        string[] files = [.. _disk.List("s").Where(ValueInspector.IsValueFileName)];
         using (IReadView view = engine.OpenReadView())
         {
             Fill(engine, 500);
-            engine.RequestReclaim();
+            engine.RequestFullCompaction();
             Settle(engine);
             Assert.Empty(files.Except(_disk.List("s")));
             Assert.Equal(500, Scan(view));
@@ -163,8 +163,8 @@ public sealed class LargeValueTests
         EngineOptions tiny = Small with { MemTableBytes = 32 * 1024, FileBytes = 32 * 1024, Level1Bytes = 128 * 1024 };
         using StorageEngine engine = Open(tiny with { MaxScatteredFiles = 32 });
         Fill(engine, 10_000);
-        double average = _disk.List("s").Where(TableFormat.IsName)
-            .Average(name => TableInspector.Inspect(_disk, $"s/{name}").Elsewhere.Length);
+        double average = _disk.List("s").Where(TableFormat.IsTableFileName)
+            .Average(name => TableInspector.Inspect(_disk, $"s/{name}").Separated.Length);
 
         // A table has 256 values, and without gathering they lie in about 200 files.
         Assert.InRange(average, 1, 64);
@@ -176,7 +176,7 @@ public sealed class LargeValueTests
         using (StorageEngine engine = Open())
         {
             Fill(engine, 900);
-            engine.RequestReclaim();
+            engine.RequestFullCompaction();
             Settle(engine);
             using EngineCheckpoint checkpoint = engine.OpenCheckpoint();
             checkpoint.LinkTo("half", upper: [0x80]);
@@ -195,7 +195,7 @@ public sealed class LargeValueTests
         Fill(engine, 1000);
         for (int key = 0; key < 1000; key += 50) { engine.Delete(Key(key)); }
         Publish(engine);
-        engine.RequestReclaim(erases ? ValueErasure.Large : ValueErasure.None);
+        engine.RequestFullCompaction(erases ? ValueErasure.Large : ValueErasure.None);
         Settle(engine);
         Assert.Equal((erases, 980), (engine.DeadValueBytes < ValueBytes, Scan(engine)));
     }
@@ -215,7 +215,7 @@ public sealed class LargeValueTests
         Fill(engine, 2000);
         for (int key = 0; key < 2000; key += 2) { engine.Delete(Key(key)); }
         Publish(engine);
-        engine.RequestReclaim();
+        engine.RequestFullCompaction();
         Settle(engine);
         Assert.InRange(engine.DeadValueBytes, 0, engine.DiskBytes / 8);
     }

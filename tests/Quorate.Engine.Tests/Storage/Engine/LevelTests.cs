@@ -28,7 +28,7 @@ public sealed class LevelTests
     public void The_bottom_decides_what_the_levels_hold(long largest, int expectedBase, string expected)
     {
         const int Unit = 1024 * 1024;
-        var shape = new LevelShape(largest * Unit, 64 * Unit);
+        var shape = new LevelTargets(largest * Unit, 64 * Unit);
         Assert.Equal(expectedBase, shape.Base);
         for (int level = 1; level < expectedBase; level++) { Assert.Equal(0, (long)shape.TargetOf(level)); }
         double[] targets = [.. expected.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(double.Parse)];
@@ -60,7 +60,7 @@ public sealed class LevelTests
         ManifestEdit whole = state.ToEdit();
         ManifestEdit older = whole with { Added = [.. whole.Added.Select(entry => (entry.Level == 0 ? 0 : entry.Level - 2, entry.Table))] };
         var writer = new ManifestWriter(world.Disk, "shard", int.MaxValue);
-        writer.ReplaceLater(100);
+        writer.SetBaseGeneration(100);
         writer.Append(older, () => older);
 
         Assert.Null(world.Reopen(null));
@@ -68,7 +68,7 @@ public sealed class LevelTests
         world.Settle();
         Assert.Equal(before, Read(world.Disk).State.Tables.Select(entry => entry.Level).Distinct().Order());
         Assert.Equal(files, world.Disk.List("shard").Where(name => name.EndsWith(".sst", StringComparison.Ordinal)));
-        Assert.Equal(0, world.Engine.MergedBytes);
+        Assert.Equal(0, world.Engine.CompactedBytes);
         Assert.Null(world.Reopen(crashSeed: 0));
     }
 
@@ -82,7 +82,7 @@ public sealed class LevelTests
         for (int i = 0; i < 300; i++) { world.Put($"k{i:000}", new string('.', 200)); }
         Flush(world);
         world.Settle();
-        world.Engine.RequestCompaction();
+        world.Engine.RequestCompactAll();
         world.Settle();
         for (int round = 0; round < 2; round++)
         {

@@ -69,7 +69,7 @@ public sealed class MemTableTests
             }
 
             Assert.Equal(model.Select(static pair => (pair.Key, pair.Value)), found);
-            Assert.All(model, pair => Assert.True(MemTable.Key(table.FirstFrom(Encoding.ASCII.GetBytes(pair.Key), ulong.MaxValue)).SequenceEqual(Encoding.ASCII.GetBytes(pair.Key))));
+            Assert.All(model, pair => Assert.True(MemTable.Key(table.FirstAtOrAfter(Encoding.ASCII.GetBytes(pair.Key), ulong.MaxValue)).SequenceEqual(Encoding.ASCII.GetBytes(pair.Key))));
         }
         finally
         {
@@ -180,7 +180,7 @@ public sealed class MemTableTests
 
     private static unsafe void AssertFinds(MemTable table, byte[][] keys, int number)
     {
-        byte* first = table.FirstFrom(keys[number], (ulong)number + 1);
+        byte* first = table.FirstAtOrAfter(keys[number], (ulong)number + 1);
         Assert.True(first != null && BitConverter.ToInt32(MemTable.Value(first)) == number);
         Assert.True(first == table.LastBefore([.. keys[number], 0], hasKey: true, (ulong)number + 1));
     }

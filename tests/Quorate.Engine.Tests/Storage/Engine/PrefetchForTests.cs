@@ -84,11 +84,11 @@ public sealed class PrefetchForTests
     public void Foreseeing_is_worth_it_only_while_blocks_are_missing()
     {
         using StorageEngine engine = Filled(new WatchedFiles(new SimDisk()));
-        Assert.False(engine.ReadsDisk);
+        Assert.False(engine.IsDiskBound);
         ReadAll(engine);
-        Assert.True(engine.ReadsDisk);
+        Assert.True(engine.IsDiskBound);
         for (int round = 0; round < 10; round++) { ReadAll(engine); }
-        Assert.False(engine.ReadsDisk);
+        Assert.False(engine.IsDiskBound);
     }
 
     // Goal: where the system has the files in memory nothing is foreseen, whatever the cache lacks.
@@ -99,9 +99,9 @@ public sealed class PrefetchForTests
         using StorageEngine engine = Filled(files);
         ReadAll(engine);
         using IReadView view = engine.OpenReadView();
-        Assert.Equal((true, true), (engine.ReadsDisk, view.ReadsDisk));
-        files.ReadsWait = false;
-        Assert.Equal((false, false), (engine.ReadsDisk, view.ReadsDisk));
+        Assert.Equal((true, true), (engine.IsDiskBound, view.BenefitsFromPrefetch));
+        files.BenefitsFromPrefetch = false;
+        Assert.Equal((false, false), (engine.IsDiskBound, view.BenefitsFromPrefetch));
     }
 
     // Goal: what merges read is not taken for what requests miss.
@@ -112,12 +112,12 @@ public sealed class PrefetchForTests
         using StorageEngine engine = Filled(new SimDisk(), cache);
         engine.Publish(new(new(2), new(1)));
         long misses = cache.Misses;
-        engine.RequestCompaction();
+        engine.RequestCompactAll();
         Run(engine);
         engine.Publish(new(new(3), new(1)));
         Assert.Equal(misses, cache.Misses);
-        Assert.False(engine.ReadsDisk);
-        Assert.True(engine.MergedBytes > 0);
+        Assert.False(engine.IsDiskBound);
+        Assert.True(engine.CompactedBytes > 0);
     }
 
     // One file of a hundred keys, k0002 to k0992, and nothing of it in the cache.
@@ -159,7 +159,7 @@ public sealed class PrefetchForTests
 
         public List<(string Path, long Offset, long Length)> Reads { get; } = [];
 
-        public bool ReadsWait { get; set; } = true;
+        public bool BenefitsFromPrefetch { get; set; } = true;
 
         public IFile Open(string path, OpenMode mode) => new WatchedFile(files.Open(path, mode), this);
 
@@ -191,7 +191,7 @@ public sealed class PrefetchForTests
                 return file.Read(offset, buffer);
             }
 
-            public void ForgetCached(long offset, long length) => file.ForgetCached(offset, length);
+            public void DropPageCache(long offset, long length) => file.DropPageCache(offset, length);
 
             public void Prefetch(long offset, long length) => watch.Foreseen.Add((Path, offset, length));
 

@@ -17,7 +17,7 @@ public sealed class QueueCompactionTests(ITestOutputHelper output)
         BlockBytes = 512,
         FileBytes = 64 * 1024,
         Level1Bytes = 256 * 1024,
-        SkipRecords = 64,
+        MinSkippableRecords = 64,
     };
 
     // Goal: a longer backlog costs no more compaction work per message. The last run shows the cost without skipping.
@@ -27,7 +27,7 @@ public sealed class QueueCompactionTests(ITestOutputHelper output)
     {
         double small = RunQueues(Scaled, backlog: 1_500).RowsPerMessage;
         double large = RunQueues(Scaled, backlog: 6_000).RowsPerMessage;
-        double unskipped = RunQueues(Scaled with { SkipRecords = int.MaxValue }, backlog: 6_000).RowsPerMessage;
+        double unskipped = RunQueues(Scaled with { MinSkippableRecords = int.MaxValue }, backlog: 6_000).RowsPerMessage;
         Assert.InRange(small, 2, 8);
         Assert.InRange(large, 2, 1.3 * small);
         Assert.InRange(unskipped, 3 * large, double.MaxValue);
@@ -40,7 +40,7 @@ public sealed class QueueCompactionTests(ITestOutputHelper output)
     {
         (double rowsPerMessage, double rowsPerBottomFile) = RunQueues(Scaled, backlog: 24_000);
         Assert.InRange(rowsPerMessage, 2, 15);
-        Assert.InRange(rowsPerBottomFile, 4 * Scaled.SkipRecords, double.MaxValue);
+        Assert.InRange(rowsPerBottomFile, 4 * Scaled.MinSkippableRecords, double.MaxValue);
     }
 
     // Goal: a file that spans a skipped one is split around it. It must not move down whole.
@@ -80,7 +80,7 @@ public sealed class QueueCompactionTests(ITestOutputHelper output)
         {
             var random = new Prng(seed);
             EngineOptions options = EnginePropertyTests.RandomOptions(random);
-            using var world = new EngineWorld(options with { SkipRecords = 1 + random.Below(8) });
+            using var world = new EngineWorld(options with { MinSkippableRecords = 1 + random.Below(8) });
             for (int key = 0; key < ModelKeys; key += 2) { world.Put(ModelKey(key), $"first value of {key}"); }
             world.Publish();
             world.Engine.RequestFlush();
@@ -121,7 +121,7 @@ public sealed class QueueCompactionTests(ITestOutputHelper output)
 
         world.Publish();
         world.Engine.RequestFlush();
-        if (random.Chance(1, 8)) { world.Engine.LookForGarbage(hasForgotten: true, isShortOfSpace: false); }
+        if (random.Chance(1, 8)) { world.Engine.CheckForGarbage(filterDropsMore: true, isShortOfSpace: false); }
         world.TakeJobs(2);
         for (int step = 0; step < 3; step++)
         {

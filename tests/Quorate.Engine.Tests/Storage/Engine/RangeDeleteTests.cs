@@ -27,7 +27,7 @@ public sealed class RangeDeleteTests
         Fill(world, 0, 1000);
         string[] tables = Tables(world);
         Assert.True(tables.Length > 5, $"{tables.Length} files");
-        long before = world.Engine.MergedBytes;
+        long before = world.Engine.CompactedBytes;
 
         // The second file and the last but one, and all between.
         ManifestReport manifest = ManifestInspector.Inspect(world.Disk, "shard/MANIFEST");
@@ -37,7 +37,7 @@ public sealed class RangeDeleteTests
         world.Publish();
         world.Engine.RequestFlush();
         world.Settle();
-        Assert.Equal(before, world.Engine.MergedBytes);
+        Assert.Equal(before, world.Engine.CompactedBytes);
         Assert.Equal(3, Tables(world).Length);
         Assert.Null(world.Scan("", ""));
     }
@@ -50,9 +50,10 @@ public sealed class RangeDeleteTests
         Fill(world, 0, 1000);
         world.DeleteRange("k010", "k990");
         world.Publish();
-        world.Engine.RequestReclaim();
+        world.Engine.RequestFullCompaction();
         world.Settle();
-        Assert.All(Tables(world), name => Assert.Empty(TableInspector.Inspect(world.Disk, $"shard/{name}").Deleted));
+        Assert.All(
+            Tables(world), name => Assert.Empty(TableInspector.Inspect(world.Disk, $"shard/{name}").RangeTombstones));
         Assert.Equal(20, world.Engine.Records);
         Assert.Null(world.Scan("", ""));
     }
@@ -81,7 +82,7 @@ public sealed class RangeDeleteTests
         Compare(world.Engine);
         world.Engine.RequestFlush();
         world.Settle();
-        Assert.Equal(500, Tables(world).Sum(name => TableInspector.Inspect(world.Disk, $"shard/{name}").Deleted.Length));
+        Assert.Equal(500, Tables(world).Sum(name => TableInspector.Inspect(world.Disk, $"shard/{name}").RangeTombstones.Length));
         Compare(world.Engine);
         Assert.Null(world.Scan("", ""));
 
@@ -198,7 +199,7 @@ public sealed class RangeDeleteTests
         world.Publish();
         world.Engine.RequestFlush();
         world.Settle();
-        world.Engine.RequestCompaction();
+        world.Engine.RequestCompactAll();
         world.Settle();
     }
 

@@ -24,7 +24,7 @@ public sealed class RecentWriteTests
             if (action > 1 || exists[key]) { writtenIn[key] = world.Index; }
             exists[key] = action > 1;
             if (random.Chance(1, 40)) { world.Settle(); }
-            if (random.Chance(1, 100)) { world.Engine.Rest(); }
+            if (random.Chance(1, 100)) { world.Engine.ReleaseIdleResources(); }
 
             using IReadView view = world.Engine.OpenReadView();
             (int asked, ulong after) = (random.Below(writtenIn.Length), (ulong)Math.Max(0, entry - random.Below(8)));

@@ -15,9 +15,9 @@ public sealed class RecordCacheTests
         var cache = new RecordCache(RecordCache.MinBytes, sequence: 1);
         foreach (string key in (string[])["kind1", "kine1"]) { cache.Add(HashOf(key), 2, EngineWorld.Bytes(key), "value"u8); }
         Assert.Equal((true, true), (IsThere("kind1", 2), IsThere("kine1", 2)));
-        cache.WrittenRange("kind0"u8, "kind9"u8, sequence: 3);
+        cache.InvalidateRange("kind0"u8, "kind9"u8, sequence: 3);
         Assert.Equal((false, true), (IsThere("kind1", 3), IsThere("kine1", 3)));
-        cache.WrittenRange("kind0"u8, "kine9"u8, sequence: 4);
+        cache.InvalidateRange("kind0"u8, "kine9"u8, sequence: 4);
         Assert.False(IsThere("kine1", 4));
 
         bool IsThere(string key, ulong sequence) => cache.TryGet(HashOf(key), sequence, EngineWorld.Bytes(key), new(), out _);
@@ -59,10 +59,10 @@ public sealed class RecordCacheTests
         }
 
         ReadAll();
-        engine.Adapt(); // 1 MiB.
+        engine.TuneRecordCache(); // 1 MiB.
         ReadAll();
         ReadAll();
-        engine.Adapt();
+        engine.TuneRecordCache();
         Assert.NotEqual(0, ReadAll());
         Assert.Equal(0, ReadAll());
 
@@ -83,7 +83,7 @@ public sealed class RecordCacheTests
         byte[] value = new byte[108];
         byte[][] keys = [.. Enumerable.Range(0, 5500).Select(static i => EngineWorld.Bytes($"{i}"))];
         foreach (byte[] key in keys) { cache.Add(RecordCache.HashOf(key), sequence: 1, key, value); }
-        foreach (byte[] key in keys) { cache.Written(RecordCache.HashOf(key), sequence: 2); }
+        foreach (byte[] key in keys) { cache.Invalidate(RecordCache.HashOf(key), sequence: 2); }
 
         // The records fill two thirds of the ring, so the new ones overwrite those of the first keys.
         for (int i = keys.Length - 1; i >= 0; i--)
@@ -92,7 +92,7 @@ public sealed class RecordCacheTests
             cache.Add(RecordCache.HashOf(keys[i]), sequence: 2, keys[i], value);
         }
 
-        Assert.Equal((keys.Length, 0, 2 * keys.Length), cache.TakeCounts());
+        Assert.Equal((keys.Length, 0, 2 * keys.Length), cache.GetAndResetCounts());
     }
 
     private static string Key(Prng random) => $"kin{(char)('a' + random.Below(3))}{random.Below(10)}";

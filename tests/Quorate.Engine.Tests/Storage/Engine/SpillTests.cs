@@ -66,7 +66,7 @@ public sealed class SpillTests
                 world.CloseView(0);
                 return wrong;
             case 5:
-                world.Engine.LookForGarbage(hasForgotten: false, isShortOfSpace: random.Chance(1, 2));
+                world.Engine.CheckForGarbage(filterDropsMore: false, isShortOfSpace: random.Chance(1, 2));
                 return world.Scan("", "");
             default:
                 return null;

@@ -28,7 +28,7 @@ public sealed class SplitTests
         world.Publish();
         world.Engine.RequestFlush();
         world.Settle();
-        world.Engine.RequestCompaction();
+        world.Engine.RequestCompactAll();
         world.Settle();
         long whole = world.Engine.DiskBytes;
         using (EngineCheckpoint checkpoint = world.Engine.OpenCheckpoint())
@@ -48,7 +48,7 @@ public sealed class SplitTests
         CheckHalves(below, above);
         foreach (StorageEngine half in (StorageEngine[])[below, above])
         {
-            half.RequestReclaim();
+            half.RequestFullCompaction();
             while (half.NextJob() is { } job)
             {
                 job.Run();

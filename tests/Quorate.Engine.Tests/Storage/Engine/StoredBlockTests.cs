@@ -152,7 +152,7 @@ public sealed class StoredBlockTests
     {
         var block = new Block(stored.Length);
         stored.CopyTo(block.Span);
-        string? defect = StoredBlock.Open(ref block, 7, handle, TableFormat.MarkedVersion, pool: null);
+        string? defect = StoredBlock.VerifyAndDecode(ref block, 7, handle, TableFormat.CompressionVersion, pool: null);
         found = block.Span.ToArray();
         block.Release();
         return defect;
@@ -161,7 +161,7 @@ public sealed class StoredBlockTests
     private static ByteWriter Pack(ReadOnlySpan<byte> bytes, out BlockHandle handle)
     {
         var file = new ByteWriter();
-        handle = StoredBlock.Write(file, 7, 0, bytes, TableFormat.MarkedVersion, compresses: true);
+        handle = StoredBlock.Write(file, 7, 0, bytes, TableFormat.CompressionVersion, compresses: true);
         return file;
     }
 

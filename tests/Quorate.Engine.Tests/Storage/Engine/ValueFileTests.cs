@@ -34,7 +34,7 @@ public sealed class ValueFileTests
         var disk = new SimDisk();
         using StorageEngine engine = Filled(disk, streams: 40, rows: 50);
         Assert.InRange(engine.FlushedBytes, 40 * 50 * RowBytes, 40 * 50 * RowBytes * 11 / 10);
-        Assert.InRange(engine.MergedBytes, 1, engine.FlushedBytes / 4);
+        Assert.InRange(engine.CompactedBytes, 1, engine.FlushedBytes / 4);
         Assert.Equal(40 * 50, ReadAll(engine));
     }
 
@@ -97,7 +97,7 @@ public sealed class ValueFileTests
         using StorageEngine engine = Filled(disk, streams: 10, rows: 20);
         engine.Delete(Key(3, 3));
         Publish(engine);
-        engine.RequestReclaim(erasure);
+        engine.RequestFullCompaction(erasure);
         Settle(engine);
         bool isOnDisk = Values(disk).Any(path => disk.ReadAll(path).AsSpan().IndexOf(Row(3, 3)) >= 0);
         Assert.Equal((erasure != ValueErasure.All, 199), (isOnDisk, ReadAll(engine)));
@@ -113,7 +113,7 @@ public sealed class ValueFileTests
         disk.FlipBit(path, disk.ReadAll(path).AsSpan().IndexOf(Row(0, 0)) * 8L);
         engine.DeleteRange("s01"u8, "s10"u8);
         Publish(engine);
-        engine.RequestReclaim();
+        engine.RequestFullCompaction();
         int failures = 0;
         for (int i = 0; engine.NextJob() is { } job; i++)
         {
@@ -121,8 +121,8 @@ public sealed class ValueFileTests
             Exception? failure = Record.Exception(job.Run);
             engine.Complete(job, failed: failure is not null);
             if (failure is null) { continue; }
-            Assert.True(engine.TryAvoid(Assert.IsType<CorruptFileException>(failure)));
-            engine.LookForGarbage(hasForgotten: false, isShortOfSpace: false);
+            Assert.True(engine.TryExcludeCorruptFile(Assert.IsType<CorruptFileException>(failure)));
+            engine.CheckForGarbage(filterDropsMore: false, isShortOfSpace: false);
             failures++;
         }
 
@@ -142,20 +142,20 @@ public sealed class ValueFileTests
         IReadView view = engine.OpenReadView();
         engine.DeleteRange("s02"u8, "s10"u8);
         Publish(engine);
-        engine.RequestReclaim();
+        engine.RequestFullCompaction();
         Settle(engine);
         Assert.Equal(200, ReadAll(engine));
         Assert.InRange(ValueBytes(disk), before, long.MaxValue);
-        Assert.InRange(engine.HeldBytes, before / 2, long.MaxValue);
+        Assert.InRange(engine.ObsoleteBytes, before / 2, long.MaxValue);
         Assert.Equal(1000, ReadAll(view));
         view.Dispose();
         Settle(engine);
         Assert.InRange(ValueBytes(disk), 200 * RowBytes, 200 * RowBytes * 22 / 10);
-        Assert.Equal(0, engine.HeldBytes);
+        Assert.Equal(0, engine.ObsoleteBytes);
         Assert.Equal(200, ReadAll(engine));
         engine.DeleteRange("s"u8, "t"u8);
         Publish(engine);
-        engine.RequestReclaim();
+        engine.RequestFullCompaction();
         Settle(engine);
         Assert.Equal(0, ValueBytes(disk));
     }
@@ -180,7 +180,7 @@ public sealed class ValueFileTests
             }
 
             Publish(engine);
-            engine.RequestReclaim();
+            engine.RequestFullCompaction();
             Settle(engine);
             long alive = lengths.Values.Sum(static length => length + 8L);
             long files = Values(disk).Sum(path => disk.ReadAll(path).Length - 24L);
@@ -203,7 +203,7 @@ public sealed class ValueFileTests
         }
 
         Assert.InRange(Values(disk).Length, 1, 300 * 200 / (Small.FileBytes / 4) * 2);
-        Assert.InRange(engine.MergedBytes, 1, 10 * engine.FlushedBytes);
+        Assert.InRange(engine.CompactedBytes, 1, 10 * engine.FlushedBytes);
     }
 
     // Goal: streams that forget their oldest rows as they grow keep the disk as it is, with no other help than merges by size.
@@ -229,7 +229,7 @@ public sealed class ValueFileTests
         }
 
         Assert.InRange(most, Streams * Kept * Bytes, Streams * Kept * Bytes * 2);
-        Assert.InRange(engine.MergedBytes, 1, engine.FlushedBytes);
+        Assert.InRange(engine.CompactedBytes, 1, engine.FlushedBytes);
     }
 
     // Goal: who walks keys reads no values; who reads a stream in order gets many with each read; the cache is left to others.
@@ -334,7 +334,7 @@ public sealed class ValueFileTests
         using var below = StorageEngine.Open(disk, "halves/1", Small, Keys);
         using var above = StorageEngine.Open(disk, "halves/2", Small, Keys);
         Assert.Equal((200, 800), (ReadAll(below), ReadAll(above)));
-        below.RequestReclaim();
+        below.RequestFullCompaction();
         Settle(below);
         Assert.InRange(below.DiskBytes, 200 * RowBytes, 200 * RowBytes * 23 / 10);
         Assert.Equal((200, 800), (ReadAll(below), ReadAll(above)));

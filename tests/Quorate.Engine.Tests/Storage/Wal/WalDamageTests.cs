@@ -344,7 +344,7 @@ public sealed class WalDamageTests
             }
 
             _states.Add(model.Text());
-            Assert.InRange(log.Segments, 4, 8);
+            Assert.InRange(log.SegmentCount, 4, 8);
         }
 
         return [.. _disk.List("wal").Select(name => $"wal/{name}")];

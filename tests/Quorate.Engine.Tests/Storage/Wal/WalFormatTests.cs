@@ -48,7 +48,7 @@ public sealed class WalFormatTests
             batch.AddEntry(new ShardId(7), new LogEntry(new LogIndex(1), new Term(5), EntryKind.Command, payload));
         }
 
-        uint combined = batch.SealRecords();
+        uint combined = batch.WriteChecksums();
         Assert.Equal(Crc32C.Compute(batch.Body), combined);
         for (ReadOnlySpan<byte> rest = batch.Body; !rest.IsEmpty;)
         {

@@ -30,7 +30,7 @@ public class WalFullDiskTests
         for (int life = 0; life < 12; life++)
         {
             if (stopsCleanly) { log.Dispose(); }
-            _disk.Exit();
+            _disk.ExitProcess();
             _disk.QuotaBytes = _disk.UsedBytes();
             log = Open();
             Append(log);
@@ -67,7 +67,7 @@ public class WalFullDiskTests
 
         Assert.Throws<DiskException>(log.PrepareNext);
         log.PrepareNext();
-        Assert.Equal(1, log.Segments);
+        Assert.Equal(1, log.SegmentCount);
         Assert.True(_disk.UsedBytes() < _disk.QuotaBytes);
         _disk.Crash();
         Assert.Equal(_model.Text(), WalModel.Text(WriteAheadLog.Read(Files, "wal")));
@@ -90,7 +90,7 @@ public class WalFullDiskTests
             try { WriteAheadLog.Open(files, "wal", Growing, out _); }
             catch (SimCrashException) { disk.Crash(new Prng(seed), SimCrash.Mixed); }
             disk.CrashAtChange = null;
-            disk.Exit();
+            disk.ExitProcess();
             torn += seed % 12 < 4 && WriteAheadLog.Read(files, "wal").TornBytes > 0 ? 1 : 0;
 
             log = WriteAheadLog.Open(files, "wal", Growing, out WalRecovery recovery);
@@ -117,7 +117,7 @@ public class WalFullDiskTests
         _disk.Fault = io => io.Kind == SimIoKind.Sync ? DiskFault.Failed : null;
         Assert.Throws<DiskException>(log.Sync);
         _disk.Fault = null;
-        _disk.Exit();
+        _disk.ExitProcess();
         _disk.QuotaBytes = _disk.UsedBytes();
 
         Assert.Throws<DiskException>(() => WriteAheadLog.Open(Files, "wal", Growing, out _));

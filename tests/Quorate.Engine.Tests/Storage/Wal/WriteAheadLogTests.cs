@@ -119,7 +119,7 @@ public sealed class WriteAheadLogTests
         WriteSync(log);
         _model.Entry(_batch, 1, 8, 2, [8]);
         WriteSync(log);
-        Assert.True(log.Segments > 2);
+        Assert.True(log.SegmentCount > 2);
         AssertHolds(_model);
     }
 
@@ -166,7 +166,7 @@ public sealed class WriteAheadLogTests
             _disk.Fault = null;
         }
 
-        Assert.Equal(2, log.Segments);
+        Assert.Equal(2, log.SegmentCount);
         Assert.DoesNotContain(kinds, kind => kind is not (SimIoKind.Open or SimIoKind.Write or SimIoKind.Sync));
         Assert.Equal(1, kinds.Count(kind => kind == SimIoKind.Open));
         Assert.Equal(21, kinds.Count(kind => kind == SimIoKind.Write)); // One for each batch, one for the checkpoint.
@@ -193,7 +193,7 @@ public sealed class WriteAheadLogTests
             if (i % writesPerJob == 0 && jobs.TryDequeue(out SegmentJob? job))
             {
                 job.Run();
-                longest = Math.Max(longest, job.Created?.Length ?? 0);
+                longest = Math.Max(longest, job.NewSegment?.Length ?? 0);
             }
         }
 
@@ -235,7 +235,7 @@ public sealed class WriteAheadLogTests
             Assert.InRange(log.DiskBytes, written, (2 * Full / 64) + Math.Min(5 * written, written + (3 * Full)));
         }
 
-        Assert.InRange(log.Segments, 5, 12);
+        Assert.InRange(log.SegmentCount, 5, 12);
         AssertHolds(_model);
     }
 
@@ -329,7 +329,7 @@ public sealed class WriteAheadLogTests
             _model.Entry(_batch, 1, i, 1, new byte[700]);
             _model.Release(_batch, 1, i, 1);
             WriteSync(log);
-            Assert.InRange(log.Segments, 1, Small.MaxSegmentsBehind + 2);
+            Assert.InRange(log.SegmentCount, 1, Small.MaxSegmentsBehind + 2);
         }
 
         _model.Entry(_batch, 9, 2, 2, [22]); // Copies are replaced like all entries.
@@ -349,7 +349,7 @@ public sealed class WriteAheadLogTests
             _model.Entry(_batch, 1, i, 1, new byte[700]);
             _model.Release(_batch, 1, i, 1);
             WriteSync(log);
-            Assert.InRange(log.Segments, 1, Small.MaxSegmentsBehind + 2);
+            Assert.InRange(log.SegmentCount, 1, Small.MaxSegmentsBehind + 2);
         }
 
         AssertHolds(_model);
@@ -378,7 +378,7 @@ public sealed class WriteAheadLogTests
             Assert.Equal(_model.Text(), WalModel.Text(recovery));
             if (i % 3 == 1) { _model.Entry(_batch, i, 1, 1, [1]); }
             WriteSync(log);
-            Assert.InRange(log.Segments, 1, Small.MaxSegmentsBehind + 2);
+            Assert.InRange(log.SegmentCount, 1, Small.MaxSegmentsBehind + 2);
         }
     }
 
@@ -506,7 +506,7 @@ public sealed class WriteAheadLogTests
 
         public int Read(long offset, Span<byte> buffer) => 0;
 
-        public void ForgetCached(long offset, long length)
+        public void DropPageCache(long offset, long length)
         {
         }
 

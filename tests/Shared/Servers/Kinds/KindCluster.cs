@@ -24,7 +24,7 @@ internal sealed partial class KindCluster(IReadOnlyList<KindSample> kinds, param
     public (SettingKey, string)[] Settings { get; set; } = [];
 
     /// <summary>Replaces the disk and the clock of the members that start from now on.</summary>
-    public NodeSurroundings? Machine { set => _servers.Machine = value; }
+    public NodeEnvironment? Machine { set => _servers.Machine = value; }
 
     /// <summary>Opens the place of scheduled backups.</summary>
     public Func<S3Folder, IBackupStore> BackupStore { init => _servers.BackupStore = value; }

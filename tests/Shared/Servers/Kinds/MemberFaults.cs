@@ -15,7 +15,7 @@ internal static class MemberFaults
         Task stalls = Task.WhenAll(nodes.Select(node => node.CallAsync(_ =>
         {
             stalled.Release();
-            DoorThread.WillWait();
+            DoorThread.BeforeBlocking();
             return resumed.Wait(3 * Eventually.Deadline);
         })));
         try
@@ -34,7 +34,8 @@ internal static class MemberFaults
     public static Task LeadAsync(this NodeRuntime node, ShardId shard, params NodeRuntime[] others) =>
         Eventually.TrueAsync(
             async () => (await Task.WhenAll(
-                others.Append(node).Select(one => one.HandOverAsync(shard, node.Node).AsTask()))).Contains(true),
+                others.Append(node).Select(one => one.TransferLeadershipAsync(shard, node.Node).AsTask()))).Contains(
+                    true),
             $"the leadership of {shard}");
 }
 

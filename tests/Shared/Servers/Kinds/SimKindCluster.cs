@@ -96,7 +96,7 @@ internal sealed class SimKindCluster : IKindCluster
     /// <summary>Gives every member a replica.</summary>
     public Task ReplicateAsync(KindSample kind) => ChangeAsync(
         new KvCommand.KeyspaceCopies(kind.Name, Members.Length),
-        core => core.Map.Placements!.Find(ShardOf(kind))!.Copies == Members.Length);
+        core => core.Map.Placements!.Find(ShardOf(kind))!.ReplicationFactor == Members.Length);
 
     public async Task<uint> EqualHashAsync(KindSample kind)
     {
@@ -138,9 +138,9 @@ internal sealed class SimKindCluster : IKindCluster
             {
                 _cluster.LeaderOf(shard)?.Do(core =>
                 {
-                    core.PassTime(shard, until: 0, date: 0); // A sleeping leader has not counted its sleep yet.
+                    core.AdvanceClock(shard, until: 0, date: 0); // A sleeping leader has not counted its sleep yet.
                     until ??= core.ClockOf(shard) + (long)time.TotalMilliseconds;
-                    isDone = until is { } clock && core.PassTime(shard, clock, date: 0);
+                    isDone = until is { } clock && core.AdvanceClock(shard, clock, date: 0);
                 });
                 return isDone;
             });

@@ -24,7 +24,7 @@ internal sealed class SimKindPort(SimCluster cluster, SimNode member, ShardId sh
     /// </summary>
     public Stream Open()
     {
-        SimNode node = cluster.Nodes.Prepend(member).FirstOrDefault(one => one.Core?.Shows(shard) == true) ?? member;
+        SimNode node = cluster.Nodes.Prepend(member).FirstOrDefault(one => one.Core?.CanServe(shard) == true) ?? member;
         _link = new(cluster, doors[node.Index]);
         return _link.Responses.Reader.AsStream();
     }

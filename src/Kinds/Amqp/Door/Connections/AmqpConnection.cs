@@ -135,7 +135,8 @@ internal sealed class AmqpConnection
         }
 
         // A thread of the node may write the answers to a batch, but must neither parse much nor read the disk.
-        if (!_client.Keyspace.Scheduler.HasThreads || DoorThread.IsLent || Thread.CurrentThread.IsThreadPoolThread)
+        if (!_client.Keyspace.Scheduler.HasThreads || DoorThread.AllowsInlineWork
+            || Thread.CurrentThread.IsThreadPoolThread)
         {
             Session?.Deliveries.RestoreBody();
             Read();

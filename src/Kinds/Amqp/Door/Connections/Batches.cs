@@ -200,14 +200,14 @@ internal sealed class Batches(Session session)
             if (step.Has(StepTraits.Publishes)) { lane = _answers.WasCutShort ? Lane.Bulk : Lane.Publish; }
         }
 
-        DoorThread.HasMore = hasMore;
+        DoorThread.HasMoreRequests = hasMore;
         try
         {
             _proposal.Start(_window.RunAsync(lane, _propose ??= ProposeAsync));
         }
         finally
         {
-            DoorThread.HasMore = false;
+            DoorThread.HasMoreRequests = false;
         }
     }
 

@@ -176,7 +176,7 @@ internal sealed class Publishing(Session session)
         };
         if (channel.Transaction is { } transaction) { transaction.Publish(step, message); }
         else { session.Batches.Add(step).Publish(message); }
-        content.Bytes.Clear(maxKept: Frame.MinBytes);
+        content.Bytes.Clear(maxRetainedBytes: Frame.MinBytes);
         (_spare, channel.Content) = (content, null);
     }
 }

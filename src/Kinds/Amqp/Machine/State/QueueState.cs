@@ -130,7 +130,7 @@ internal sealed class QueueState
     {
         get
         {
-            _scratch.Clear(maxKept: 64 * 1024);
+            _scratch.Clear(maxRetainedBytes: 64 * 1024);
             return _scratch;
         }
     }

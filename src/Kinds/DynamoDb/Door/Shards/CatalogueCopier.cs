@@ -64,7 +64,7 @@ internal sealed class CatalogueCopier(TableKeyspace keyspace, Keyspace map)
     public async Task<bool> ResyncAsync(int givenUp, CancellationToken stop)
     {
         // A recovery leaves the indexes of a single shard intact, and a rebuild would make them unreadable.
-        var resync = new ResyncShards(givenUp > map.GivenUpBeforeSharding ? givenUp : 0);
+        var resync = new ResyncShards(givenUp > map.LostBeforeSharding ? givenUp : 0);
         using (IReadView? view = keyspace.ShardClient.OpenNow(map.Shard))
         {
             if (view is not null && !resync.IsDue(view)) { return true; }
@@ -93,7 +93,7 @@ internal sealed class CatalogueCopier(TableKeyspace keyspace, Keyspace map)
     // that has stored no slots still has its first ones.
     private bool AreComplete(ShardProgress?[] answers) => Holders.Zip(answers).All(one =>
         one.Second is { Head: var head }
-        && (head.IsSharded ? head.Slots : map.FirstSlotsOf(one.First)) == map.SlotsOf(one.First));
+        && (head.IsSharded ? head.Slots : map.InitialSlotsOf(one.First)) == map.SlotsOf(one.First));
 
     private async Task<ShardProgress?> ProgressAsync(ShardId shard, CancellationToken stop) => ShardProgress.In(
         await _shards.TryReadAsync(shard, new ReadProgress(), ReadLevel.Linearizable, stop).ConfigureAwait(false));

@@ -28,7 +28,7 @@ internal sealed class CatalogueJob(TableKeyspace keyspace) : IShardJob
                 || await copier.CopyToAsync(shard, revision, stop).ConfigureAwait(false) is not null);
         }
 
-        if (!await copier.ResyncAsync(keyspace.Node.GivenUpMembers.Count, stop).ConfigureAwait(false)) { return false; }
+        if (!await copier.ResyncAsync(keyspace.Node.LostMembers.Count, stop).ConfigureAwait(false)) { return false; }
         if (IsSettled(shard)) { return true; }
         await copier.CopyToAllAsync(stop).ConfigureAwait(false);
         return false;

@@ -134,7 +134,7 @@ internal sealed class LocalSite(TableKeyspace keyspace, ShardId shard) : IDispos
             && (mode == StreamMode.Unlogged || mode == ChangeHead.Of(view).Mode)
             && !(tidies && SiteBook.NeedsTidying(view, SiteHead.Of(view), links, Wall)));
         if (isDone) { return true; }
-        var command = new TendSite(shard, site.IsAdded, roster) { Mode = mode, Delivered = delivered };
+        var command = new TendSite(shard, site.IsAddedLater, roster) { Mode = mode, Delivered = delivered };
         return await TryProposeAsync(command).ConfigureAwait(false) is { Status: ReplyStatus.Ok };
     }
 

@@ -25,5 +25,5 @@ internal static class SiteChoice
     public static bool MayExpire(this TableKeyspace keyspace, Keyspace map, ShardId site) =>
         keyspace.Sites.Local(site).IsCaughtUp
         && (!keyspace.HasSiteQuorums() || keyspace.PreferredSite(map, map.Quorums.Write, slot: 0) is not { } first
-            || keyspace.Sites.Heard(map, first).Find(one => !map.SiteOf(one)!.IsFilling) == site);
+            || keyspace.Sites.Heard(map, first).Find(one => !map.SiteOf(one)!.IsCatchingUp) == site);
 }

@@ -58,7 +58,7 @@ internal sealed class SiteClient(TableKeyspace keyspace)
         var kind = (SiteQuestion)question.Span[0];
         var query = new SiteQuery(this, kind, question[1..]);
         QueryResult<ReadOnlyMemory<byte>> result;
-        if (_node.Shows(site))
+        if (_node.CanServe(site))
         {
             result = await keyspace.ShardClient.QueryHereAsync(site, query, stop: stop).ConfigureAwait(false);
             if (result.Outcome != RequestOutcome.NoShard || !LocalSite.NeedsLeader(kind)) { return result; }
@@ -73,7 +73,7 @@ internal sealed class SiteClient(TableKeyspace keyspace)
     /// <summary>Runs a read at a site, and encodes it only for another member. Returns null if that fails.</summary>
     public async ValueTask<ReadResult?> ReadAsync(ShardId site, TableRead read, SiteDemand? demand = null)
     {
-        if (demand is null && _node.Shows(site))
+        if (demand is null && _node.CanServe(site))
         {
             return await Local(site).ReadAsync(read, forwarded: null, default).ConfigureAwait(false);
         }
@@ -107,5 +107,5 @@ internal sealed class SiteClient(TableKeyspace keyspace)
     }
 
     private int DistanceOf(KeyspaceSite site) =>
-        _node.Shows(site.Shard) ? 0 : site.Region.Length > 0 && site.Region == _node.Zone.Split('/')[0] ? 1 : 2;
+        _node.CanServe(site.Shard) ? 0 : site.Region.Length > 0 && site.Region == _node.Zone.Split('/')[0] ? 1 : 2;
 }

@@ -49,7 +49,7 @@ internal sealed class SiteExchange(TableKeyspace keyspace) : IShardJob
     private async Task ForgetVacantAsync(LocalSite site)
     {
         if (!keyspace.HasSiteQuorums() || site.Look(SiteLinks.Of) is not { } links
-            || !links.Peers.Any(peer => keyspace.Node.IsVacant(peer.Id)))
+            || !links.Peers.Any(peer => keyspace.Node.HasLostAllHosts(peer.Id)))
         {
             return;
         }
@@ -62,10 +62,10 @@ internal sealed class SiteExchange(TableKeyspace keyspace) : IShardJob
         }
 
         SiteCensus census = report.CensusOf(map);
-        IEnumerable<KeyspaceSite> kept = map.Sites.Where(one => !census.IsVacant(one));
+        IEnumerable<KeyspaceSite> kept = map.Sites.Where(one => !census.HasNoMembers(one));
         var roster = new SiteRoster(map.SitesVersion, [.. kept.Select(static one => one.Shard)]);
-        if (census.IsVacant(own) || !roster.Replaces(links.Roster)) { return; }
-        await site.TryProposeAsync(new TendSite(site.Shard, own.IsAdded, roster)).ConfigureAwait(false);
+        if (census.HasNoMembers(own) || !roster.Replaces(links.Roster)) { return; }
+        await site.TryProposeAsync(new TendSite(site.Shard, own.IsAddedLater, roster)).ConfigureAwait(false);
     }
 
     // It ends at the first failure, and the next run of the job starts it again.

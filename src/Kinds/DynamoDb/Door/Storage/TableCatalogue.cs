@@ -78,7 +78,7 @@ internal sealed class TableCatalogue(TableKeyspace keyspace)
 
         bool isCopied = map.IsSharded || map.HasSites;
         var copier = new CatalogueCopier(keyspace, map);
-        if (isCopied && !await copier.ResyncAsync(keyspace.Node.GivenUpMembers.Count, call.Gone).ConfigureAwait(false))
+        if (isCopied && !await copier.ResyncAsync(keyspace.Node.LostMembers.Count, call.Gone).ConfigureAwait(false))
         {
             throw DynamoDbException.Of(
                 RequestOutcome.NoLeader, "After a restore or a recovery, all shards must answer before tables change.");

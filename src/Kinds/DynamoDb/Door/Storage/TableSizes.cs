@@ -36,7 +36,7 @@ internal sealed class TableSizes(TableKeyspace keyspace)
             ? new CountRows(table.Id, indexId)
             : new MeasureTable(table.Id, indexId);
         Tally[] tallies = map.HasSites
-            ? [.. keyspace.Sites.Heard(map).Where(site => !map.SiteOf(site)!.IsFilling).Take(1).Select(TallyOf)]
+            ? [.. keyspace.Sites.Heard(map).Where(site => !map.SiteOf(site)!.IsCatchingUp).Take(1).Select(TallyOf)]
             : [.. map.Shards.Select(TallyOf)];
         Known known = await CountAsync(tallies, AwaitedPages).ConfigureAwait(false);
         if (old is not null && _large.TryRemove(new(key, old)) && known.IsRunning && Now - old.Until < KeptMilliseconds

@@ -44,7 +44,7 @@ internal sealed class RetiredStreamJob(TableKeyspace keyspace) : IShardJob
 
         if (!IsOldestDue) { return _oldest is null; }
         var copier = new CatalogueCopier(keyspace, map);
-        if (map.HasOneShard || await copier.ResyncAsync(keyspace.Node.GivenUpMembers.Count, stop).ConfigureAwait(false))
+        if (map.HasOneShard || await copier.ResyncAsync(keyspace.Node.LostMembers.Count, stop).ConfigureAwait(false))
         {
             await keyspace.Shards.TryProposeAsync(shard, new DeleteTable(_oldest!.Id), stop).ConfigureAwait(false);
         }

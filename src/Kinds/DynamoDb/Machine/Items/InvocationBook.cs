@@ -29,7 +29,7 @@ internal sealed class InvocationBook(TableState state)
     public static bool Has(IStoreReader view, int slot, Invocation invocation) =>
         view.TryGet(Row(slot, invocation), out _);
 
-    public void Open() => Cleanup.Open(state.Head.Revision > TableDefinition.BuiltInId ? LastExpiry : null);
+    public void Open() => Cleanup.Reset(state.Head.Revision > TableDefinition.BuiltInId ? LastExpiry : null);
 
     /// <summary>Returns the reply to an earlier attempt, InvocationMismatch, or null if the id is new.</summary>
     public TableReply? Find(int slot, Invocation? invocation)
@@ -48,7 +48,7 @@ internal sealed class InvocationBook(TableState state)
     {
         if (Now - state.Head.Clock >= HeadClockStepMilliseconds) { state.Head = state.Head with { Clock = Now }; }
         if (invocation is null) { return; }
-        Cleanup.Expect(LastExpiry);
+        Cleanup.RecordExpiry(LastExpiry);
         _value.Natural(Now + KeptMilliseconds);
         _value.U64(invocation.Request);
         int start = _value.Length;
@@ -68,7 +68,7 @@ internal sealed class InvocationBook(TableState state)
 
     private byte[] Expire(ReadOnlySpan<byte> position, long clock, IStoreWriter store)
     {
-        if (clock < LastExpiry) { Cleanup.Expect(LastExpiry); }
+        if (clock < LastExpiry) { Cleanup.RecordExpiry(LastExpiry); }
         else { state.Head = state.Head with { Clock = clock, Removals = state.Head.Removals + 1 }; }
         return [];
     }

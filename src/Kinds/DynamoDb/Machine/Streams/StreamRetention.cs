@@ -24,15 +24,15 @@ internal sealed class StreamRetention(TableState state)
         .Select(row => ExpiryOf(view, TableRows.OwnerOf(row.Key), Fields.Whole(row.Value, StreamHead.Read)))
         .OfType<long>();
 
-    public void Open(IStoreReader store) => Cleanup.Open(Expiries(store).Min(static expiry => (long?)expiry));
+    public void Open(IStoreReader store) => Cleanup.Reset(Expiries(store).Min(static expiry => (long?)expiry));
 
     /// <summary>Notes that the current command has appended a record.</summary>
-    public void NoteRecord() => Cleanup.Expect(state.Clock + KeptMilliseconds);
+    public void NoteRecord() => Cleanup.RecordExpiry(state.Clock + KeptMilliseconds);
 
     /// <summary>Notes a site's delivery, which may release expired records.</summary>
     public void NoteDelivery()
     {
-        if (_waitsForSites) { Cleanup.Expect(state.Clock); }
+        if (_waitsForSites) { Cleanup.RecordExpiry(state.Clock); }
         _waitsForSites = false;
     }
 
@@ -73,7 +73,7 @@ internal sealed class StreamRetention(TableState state)
                 expiry = ExpiryOf(store, stream.Id, head);
             }
 
-            if (expiry > clock) { Cleanup.Expect(expiry.Value); }
+            if (expiry > clock) { Cleanup.RecordExpiry(expiry.Value); }
             else { _waitsForSites |= expiry is not null; }
         }
 

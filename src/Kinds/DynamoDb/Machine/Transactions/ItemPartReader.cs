@@ -10,7 +10,7 @@ internal sealed class ItemPartReader : IPartReader
     public ITransactionParts? Open(in CommittedCommand command, IStoreWriter store, SlotRange slots)
     {
         var machine = new TableMachine();
-        machine.Hold(slots);
+        machine.SetInitialSlots(slots);
         return machine.OpenForRead(store);
     }
 }

@@ -18,7 +18,7 @@ internal sealed record LostSites : SimFault
             Keyspace map = list.All.Single();
 
             // One site is lost at a time, so that every write with W = 2 must survive.
-            if (map.Sites.Any(static site => site.IsFilling)) { return; }
+            if (map.Sites.Any(static site => site.IsCatchingUp)) { return; }
             if (lost == default || list.IsDeleted(lost)) { lost = map.Sites[random.Below(map.Sites.Length)].Shard; }
             if (cluster.LeaderOf(lost) is not { } holder) { return; }
             (ShardId site, int heard) = (lost, random.Below(cluster.Nodes.Length));

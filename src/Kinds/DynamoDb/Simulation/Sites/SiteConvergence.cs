@@ -33,7 +33,7 @@ internal static class SiteConvergence
         foreach (KeyspaceSite site in map.Sites)
         {
             using IReadView? view = cluster.LeaderOf(site.Shard)?.Core!.OpenLocalView(site.Shard);
-            if (view is null || site.IsFilling) { return $"{site.Shard} has no leader, or is still filling"; }
+            if (view is null || site.IsCatchingUp) { return $"{site.Shard} has no leader, or is still filling"; }
             if (SiteHead.Of(view) is not { IsServing: true, Tombstones: 0 } || !ChangeHead.Of(view).IsEmpty)
             {
                 return $"{site.Shard} stays at {SiteHead.Of(view)} and {ChangeHead.Of(view)} "

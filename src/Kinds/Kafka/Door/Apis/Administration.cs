@@ -63,7 +63,8 @@ internal static class Administration
 
     /// <summary>How many replicas each partition has.</summary>
     public static int CopiesOf(KafkaKeyspace keyspace) =>
-        keyspace.Sharded is { } sharded && keyspace.Node.CopiesOf(sharded.Groups[^1].Shard) is > 0 and int copies
+        keyspace.Sharded is { } sharded
+            && keyspace.Node.ReplicationFactorOf(sharded.Groups[^1].Shard) is > 0 and int copies
             ? copies
         : keyspace.Find() is { } shard && keyspace.Node.StatusOf(shard) is { } status ? status.Members.Length - status.Learners.Length : 1;
 }

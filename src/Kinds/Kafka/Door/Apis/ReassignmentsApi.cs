@@ -83,9 +83,9 @@ internal static class ReassignmentsApi
         return new()
         {
             Index = index,
-            Replicas = [.. move.Voters.Union(move.Coming).Union(move.Going).SelectMany(node => ids[node]).Order()],
-            Adding = [.. move.Coming.SelectMany(node => ids[node])],
-            Removing = [.. move.Going.SelectMany(node => ids[node])],
+            Replicas = [.. move.Voters.Union(move.Joining).Union(move.Leaving).SelectMany(node => ids[node]).Order()],
+            Adding = [.. move.Joining.SelectMany(node => ids[node])],
+            Removing = [.. move.Leaving.SelectMany(node => ids[node])],
         };
     }
 

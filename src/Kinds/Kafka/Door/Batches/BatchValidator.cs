@@ -100,7 +100,7 @@ internal sealed class BatchValidator(short version, bool hasTransactionalId)
 
     private ValidatedBatch ValidateCompressed(scoped in BatchHeader header, ReadOnlyMemory<byte> sent)
     {
-        if (_decompressedBytes > OrdinaryBytes) { DoorThread.WillWait(); }
+        if (_decompressedBytes > OrdinaryBytes) { DoorThread.BeforeBlocking(); }
         ValidatedBatch result = Decompress(header, sent, _records ??= new ByteWriter(), OrdinaryBytes);
         if (result.Error != StreamError.MessageTooLarge) { return result; }
         NeedsMemory = IsOrdinaryOnly;

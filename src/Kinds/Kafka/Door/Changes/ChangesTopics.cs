@@ -14,13 +14,14 @@ internal sealed class ChangesTopics(INodeClient node, Catalog catalog, DoorSched
     private readonly ConcurrentDictionary<ShardId, ChangesFeed> _feeds = []; // A shard is never another keyspace's.
 
     /// <summary>Their names, in order.</summary>
-    public IEnumerable<string> All => node.Keyspaces.Told.Select(static keyspace => TopicNames.Changes + keyspace);
+    public IEnumerable<string> All =>
+        node.Keyspaces.CdcKeyspaces.Select(static keyspace => TopicNames.Changes + keyspace);
 
     /// <summary>What fills a topic; null if there is none of that name.</summary>
     public ChangesFeed? Find(string topic)
     {
         KeyspaceList keyspaces = node.Keyspaces;
-        if (!topic.StartsWith(TopicNames.Changes, StringComparison.Ordinal) || !keyspaces.Told.Contains(topic[TopicNames.Changes.Length..])) { return null; }
+        if (!topic.StartsWith(TopicNames.Changes, StringComparison.Ordinal) || !keyspaces.CdcKeyspaces.Contains(topic[TopicNames.Changes.Length..])) { return null; }
         string name = topic[TopicNames.Changes.Length..];
         if (name == KeyspaceRules.DefaultName) { return Feed(ShardId.First, Catalog.KeyValue.Id); }
         return keyspaces.Find(name) is { } keyspace ? Feed(keyspace.Shard, keyspace.Machine) : null;

@@ -77,7 +77,7 @@ internal static class StreamRoutes
         string[] usable = [.. Keyspaces(node).Where(one => session.IsRoot || session.HasGrant(one))];
         if (!session.IsRoot && usable.Length == 0) { return OnlyRoot(); }
 
-        using CancellationTokenSource time = node.Time.Limit(Deadline, request.Stop);
+        using CancellationTokenSource time = node.Time.CreateTimeout(Deadline, request.Stop);
         bool mayHaveChanged = false;
         try
         {

@@ -75,7 +75,7 @@ internal sealed class KeyspaceShards(ShardClient client, DoorScheduler scheduler
     {
         if (_report is { } known && scheduler.GetElapsedTime(known.Time) < ReportLife) { return known.Leaders; }
         PlacementReport? report = await client.Node.PlacementsAsync().ConfigureAwait(false);
-        return (_report = new(scheduler.GetTimestamp(), report?.Held() ?? [])).Leaders;
+        return (_report = new(scheduler.GetTimestamp(), report?.LeadersAndSizes() ?? [])).Leaders;
     }
 
     /// <inheritdoc/>

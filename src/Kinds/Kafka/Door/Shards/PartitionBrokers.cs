@@ -30,11 +30,11 @@ internal sealed class PartitionBrokers(BrokerList all)
             await keyspace.Shards.ReportedLeadersAsync().ConfigureAwait(false);
         foreach (ShardId shard in sharded.Shards.Skip(1))
         {
-            NodeId leader = keyspace.Node.Shows(shard)
+            NodeId leader = keyspace.Node.CanServe(shard)
                 ? keyspace.Node.StatusOf(shard)?.LeaderNode ?? NodeId.None
                 : reported.GetValueOrDefault(shard).Leader;
             BrokerList own = brokers.Among(
-                [.. keyspace.Node.HoldersOf(shard).Where(numbers.ContainsKey).Select(holder => numbers[holder])],
+                [.. keyspace.Node.NodesHosting(shard).Where(numbers.ContainsKey).Select(holder => numbers[holder])],
                 numbers.GetValueOrDefault(leader, -1), standbys);
             brokers._byShard[shard] =
                 session.IsStranded && BrokerList.IsCutOff(keyspace, shard) ? own with { Leader = -1 } : own;

@@ -115,7 +115,7 @@ internal sealed class PartitionViews : IDisposable
                group (number, read) by PartitionSlots.ShardOf(_keyspace!, number),
         ];
 
-        ShardId[] here = [.. byShard.Select(static shard => shard.Key).Where(client.Node.Shows)];
+        ShardId[] here = [.. byShard.Select(static shard => shard.Key).Where(client.Node.CanServe)];
         ReadResult[] results = await Task.WhenAll(
             here.Select(shard => client.OpenAsync(shard, level, stop: _session.Gone).AsTask())).ConfigureAwait(false);
         foreach ((ShardId shard, ReadResult result) in here.Zip(results))

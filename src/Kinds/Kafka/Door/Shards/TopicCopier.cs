@@ -19,7 +19,7 @@ internal static class TopicCopier
         TopicSync sync;
         List<TopicChange> changes;
         int nextSlot;
-        int givenUp = keyspace.Node.GivenUpMembers.Count;
+        int givenUp = keyspace.Node.LostMembers.Count;
         bool isStale;
         LogIndex read;
         using (IReadView? view = keyspace.ShardClient.OpenNow(sharded.Shard))
@@ -27,8 +27,8 @@ internal static class TopicCopier
             if (view is null) { return false; }
             (sync, changes, read) = (TopicSync.Read(view), TopicLog.Read(view), view.AppliedIndex);
             isStale = sync.IsStale
-                || (givenUp > sharded.GivenUpBeforeSharding && ResyncShards.IsDueAfterRecovery(view, givenUp));
-            nextSlot = (ShardSlots.Read(view) ?? sharded.FirstSlotsOf(sharded.Shard)).Last + 1;
+                || (givenUp > sharded.LostBeforeSharding && ResyncShards.IsDueAfterRecovery(view, givenUp));
+            nextSlot = (ShardSlots.Read(view) ?? sharded.InitialSlotsOf(sharded.Shard)).Last + 1;
         }
 
         if (changes.Count == 0 && !checksShards && !isStale) { return true; }

@@ -27,13 +27,13 @@ internal sealed class PartitionEpochs(KafkaKeyspace keyspace, IReadView first)
 
         // The shards of a converted keyspace have inherited the epoch that its clients know.
         if (_ofFirst > 0 && topic is not null && keyspace.Sharded is { IsConverted: true } sharded
-            && keyspace.Node.GivenUpMembers.Count <= sharded.GivenUpBeforeSharding)
+            && keyspace.Node.LostMembers.Count <= sharded.LostBeforeSharding)
         {
             return _ofFirst;
         }
 
         // A restore begins an epoch in every shard, but a recovery only in some.
-        bool mayHaveEpoch = _ofFirst > 0 || !keyspace.Node.GivenUpMembers.IsEmpty;
+        bool mayHaveEpoch = _ofFirst > 0 || !keyspace.Node.LostMembers.IsEmpty;
         return LocalOf(shard) ?? (mayHaveEpoch && topic is not null ? keyspace.Shards.AwayEpochs.Of(shard) : 0);
     }
 
@@ -60,7 +60,7 @@ internal sealed class PartitionEpochs(KafkaKeyspace keyspace, IReadView first)
     private int? LocalOf(ShardId shard)
     {
         if (_local.TryGetValue(shard, out int? known)) { return known; }
-        using IReadView? view = keyspace.Node.Shows(shard) ? keyspace.ShardClient.OpenNow(shard) : null;
+        using IReadView? view = keyspace.Node.CanServe(shard) ? keyspace.ShardClient.OpenNow(shard) : null;
         return _local[shard] = view is null ? null : LeaderEpoch.Of(view);
     }
 }

@@ -57,7 +57,7 @@ internal sealed class PartitionBook(PartitionListener? listener)
     {
         if (_kept.TryGetValue(number, out Partition? partition)) { return partition; }
         partition = Partition.Read(store, number);
-        if (EpochStart.IsDue(partition.Epochs, _epoch))
+        if (EpochStart.IsNewEpoch(partition.Epochs, _epoch))
         {
             partition.Epochs = partition.Epochs.Add(new(_epoch, partition.Extent.Next));
         }

@@ -23,7 +23,7 @@ internal static class FirstSplit
         state.Finish(store);
         return
         [
-            .. ShardSlots.Split(default, SlotRange.LowestSplit, store),
+            .. ShardSlots.Split(default, SlotRange.MinSplitSlot, store),
             .. ShardSlots.RowsWith(store, StreamRows.Topics),
             .. TimersOfPartitions(store),
             .. StreamReset.CutRows(store),

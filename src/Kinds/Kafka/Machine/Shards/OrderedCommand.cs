@@ -42,14 +42,14 @@ public static class OrderedCommand
     }
 
     /// <summary>False if the command names an entry that another shard has yet to apply.</summary>
-    internal static bool IsInTurn(ByteReader command, IOtherShards others)
+    internal static bool IsInTurn(ByteReader command, IStandbyShards others)
     {
         if (command.U8() != Number) { return true; }
         for (int left = command.Count(command.Remaining / EntryBytes); left > 0; left--)
         {
             var shard = new ShardId(command.U64());
             var index = new LogIndex(command.U64());
-            if (!others.Shows(shard, new(index))) { return false; }
+            if (!others.IsSatisfied(shard, new(index))) { return false; }
         }
 
         return true;

@@ -29,7 +29,7 @@ public static class PartitionSlots
         if (number >= IsSharded) { return number; }
 
         // Reversed numbers spread any run of partitions evenly. They are even, so an odd slot can stand in for 0.
-        int slot = Reverse((int)(number % ConvertedSlots)) is > 0 and int even ? even : SlotRange.LowestSplit + 1;
+        int slot = Reverse((int)(number % ConvertedSlots)) is > 0 and int even ? even : SlotRange.MinSplitSlot + 1;
         return IsSharded | ((uint)slot << CountBits) | ((number / ConvertedSlots) + 1);
     }
 

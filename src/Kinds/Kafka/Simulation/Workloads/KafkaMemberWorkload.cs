@@ -270,7 +270,7 @@ public abstract record KafkaMemberWorkload : KafkaWorkload
                 workload.History.Add(HistoryEvent.Create(
                     workload.NewProcess(), HistoryEventType.Invoke, "commit", cluster.Now,
                     workload.KeyOf(workload.Topic, place), offset,
-                    more: workload.ConsumerProtocolPercent == 0
+                    extraFields: workload.ConsumerProtocolPercent == 0
                         ? [("generation", member.Generation)]
                         : [("generation", member.Generation), ("by", member.Name)]));
                 _commits.Add(workload.History.Operations[^1]);

@@ -79,7 +79,7 @@ public abstract partial record KafkaWorkload
         SimConsumer.Fetch(cluster, client, Topic, place, position, isCommitted, 100 + random.Below(5_000), waitMillis, consumed =>
         {
             if (consumed is null) { History.Add(HistoryEvent.Create(process, HistoryEventType.Fail, "poll", cluster.Now, KeyOf(Topic, place))); }
-            else { History.Add(HistoryEvent.Create(process, HistoryEventType.Ok, "poll", cluster.Now, KeyOf(Topic, place), more: ("records", Json(consumed)))); }
+            else { History.Add(HistoryEvent.Create(process, HistoryEventType.Ok, "poll", cluster.Now, KeyOf(Topic, place), extraFields: ("records", Json(consumed)))); }
             done(consumed);
         });
     }
@@ -87,7 +87,7 @@ public abstract partial record KafkaWorkload
     /// <summary>From now on a process reads a partition of the topic from there.</summary>
     private protected void NoteAssigned(SimCluster cluster, int process, int place, long offset, params ReadOnlySpan<(string, JsonNode?)> more)
     {
-        History.Add(HistoryEvent.Create(process, HistoryEventType.Invoke, "assign", cluster.Now, KeyOf(Topic, place), more: [("offset", offset), .. more]));
+        History.Add(HistoryEvent.Create(process, HistoryEventType.Invoke, "assign", cluster.Now, KeyOf(Topic, place), extraFields: [("offset", offset), .. more]));
         History.Add(HistoryEvent.Create(process, HistoryEventType.Ok, "assign", cluster.Now, KeyOf(Topic, place)));
     }
 
@@ -105,7 +105,7 @@ public abstract partial record KafkaWorkload
         {
             int value = ++_values;
             records[i] = new StreamRecord(null, Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture))) { Time = cluster.Now / 1000 };
-            History.Add(HistoryEvent.Create(_processes++, HistoryEventType.Invoke, "send", cluster.Now, KeyOf(topic ?? Topic, place), value, more: more(i)));
+            History.Add(HistoryEvent.Create(_processes++, HistoryEventType.Invoke, "send", cluster.Now, KeyOf(topic ?? Topic, place), value, extraFields: more(i)));
             sends[i] = History.Operations[^1];
         }
 
@@ -153,7 +153,8 @@ public abstract partial record KafkaWorkload
             for (int i = 0; i < sends.Length; i++)
             {
                 (string, JsonNode?)[] more = type == HistoryEventType.Ok ? [("offset", Offset + i)] : [];
-                workload.History.Add(HistoryEvent.Create(sends[i].Process, type, "send", cluster.Now, more: more));
+                workload.History.Add(
+                    HistoryEvent.Create(sends[i].Process, type, "send", cluster.Now, extraFields: more));
             }
         }
     }

@@ -101,7 +101,7 @@ public abstract partial record KafkaWorkload : SimWorkload
                     DemandAgreement(cluster, view, rows, partition);
                     int process = _processes++;
                     History.Add(HistoryEvent.Create(process, HistoryEventType.Invoke, "drain", cluster.Now + round, KeyOf(topic, place)));
-                    History.Add(HistoryEvent.Create(process, HistoryEventType.Ok, "drain", cluster.Now + round, KeyOf(topic, place), more: ("records", Json(SimConsumer.ReadAll(rows, partition)))));
+                    History.Add(HistoryEvent.Create(process, HistoryEventType.Ok, "drain", cluster.Now + round, KeyOf(topic, place), extraFields: ("records", Json(SimConsumer.ReadAll(rows, partition)))));
                 }
             });
         }

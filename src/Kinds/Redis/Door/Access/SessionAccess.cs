@@ -208,7 +208,7 @@ internal sealed class SessionAccess(RedisSession session)
         }
         catch (CorruptFileException damage)
         {
-            _keyspace.Node.Damaged(first, damage);
+            _keyspace.Node.ReportCorruption(first, damage);
             return OutcomeErrors.NoShard;
         }
         finally

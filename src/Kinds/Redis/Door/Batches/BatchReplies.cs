@@ -36,7 +36,7 @@ internal sealed class BatchReplies(RedisSession session, ReplyWriter reply)
         CountReceivers();
         session.Audit.Take(reply.Bytes.Written);
         if (!session.IsMute) { session.Output.Take(reply.Bytes); }
-        reply.Bytes.Clear(maxKept: session.Output.Client.KeptBytes);
+        reply.Bytes.Clear(maxRetainedBytes: session.Output.Client.KeptBytes);
     }
 
     /// <summary>The error for an outcome, with the reason if this member refuses to serve.</summary>

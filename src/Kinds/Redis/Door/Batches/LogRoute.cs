@@ -39,7 +39,7 @@ internal sealed class LogRoute(RedisSession session, ByteWriter replies) : IInli
     public void Encode(CommandBatch batch, bool isTransaction)
     {
         SessionAccess access = session.Access;
-        _buffers.Command.Clear(maxKept: session.Output.Client.KeptBytes);
+        _buffers.Command.Clear(maxRetainedBytes: session.Output.Client.KeptBytes);
         _spare.Grow(_buffers.Command, batch.Length + HeaderBytes);
         batch.Origin = session.Tracking.Origin;
         batch.MaxReplyBytes = isTransaction || session.Batch.ReturnsData ? _logRoom.Begin() : null;
@@ -98,7 +98,7 @@ internal sealed class LogRoute(RedisSession session, ByteWriter replies) : IInli
         _isAnsweredHere = _buffers.Reply.Length > 0;
         _spare.Grow(replies, replies.Length + answer.Length);
         replies.Raw(isPart ? answer[1..^4] : answer[1..]);
-        _buffers.Reply.Clear(maxKept: session.Output.Client.KeptBytes);
+        _buffers.Reply.Clear(maxRetainedBytes: session.Output.Client.KeptBytes);
         return result;
     }
 
@@ -160,7 +160,7 @@ internal sealed class LogRoute(RedisSession session, ByteWriter replies) : IInli
     public void Release()
     {
         if (_isAnsweredHere) { _spare.Release(_buffers.Command); }
-        _buffers.Command.Clear(maxKept: session.Output.Client.KeptBytes);
+        _buffers.Command.Clear(maxRetainedBytes: session.Output.Client.KeptBytes);
         session.Output.Client.IsWriting = false;
         _logRoom.EndUnreserved(replies.Length);
         EndLockWait();

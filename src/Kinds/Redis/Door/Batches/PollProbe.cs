@@ -36,7 +36,7 @@ internal sealed class PollProbe(RedisKeyspace keyspace)
         }
         finally
         {
-            view.GiveBack();
+            view.Recycle();
         }
     }
 }

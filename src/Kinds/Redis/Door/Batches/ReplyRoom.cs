@@ -12,7 +12,7 @@ namespace Quorate.Redis.Door;
 /// <param name="replies">Gets the replies.</param>
 internal sealed class ReplyRoom(RedisKeyspace keyspace, MemoryShare share, ByteWriter replies) : IReplyRoom
 {
-    private LargeCommandTurn? _turn;
+    private LargeCommandLock? _turn;
 
     /// <summary>True if the last run of a command stopped because another large command had the turn.</summary>
     public bool NeedsTurn { get; private set; }
@@ -52,7 +52,7 @@ internal sealed class ReplyRoom(RedisKeyspace keyspace, MemoryShare share, ByteW
     /// <inheritdoc/>
     public bool TryTakeTurn()
     {
-        NeedsTurn = !(_turn ??= keyspace.NewLargeTurn()).TryTake();
+        NeedsTurn = !(_turn ??= keyspace.NewLargeTurn()).TryAcquire();
         return !NeedsTurn;
     }
 
@@ -62,11 +62,11 @@ internal sealed class ReplyRoom(RedisKeyspace keyspace, MemoryShare share, ByteW
     public async ValueTask TakeTurnAsync(IReadView view, CancellationToken stop)
     {
         NeedsTurn = false;
-        try { await _turn!.Claim().WaitAsync(stop).ConfigureAwait(false); }
+        try { await _turn!.AcquireAsync().WaitAsync(stop).ConfigureAwait(false); }
         catch (OperationCanceledException)
         {
             ReturnScratch();
-            view.GiveBack();
+            view.Recycle();
             throw;
         }
     }
@@ -75,7 +75,7 @@ internal sealed class ReplyRoom(RedisKeyspace keyspace, MemoryShare share, ByteW
     public void ReturnScratch()
     {
         share.Client.Scratch.Shrink(0);
-        _turn?.Return();
+        _turn?.Release();
     }
 
     /// <summary>Releases the memory if the replies have turned out to be small.</summary>

@@ -84,13 +84,13 @@ internal sealed class ViewRoute(RedisSession session, ReplyWriter reply) : IInli
             // The whole batch is refused, because the client would take an extra reply for the next command's.
             reply.Bytes.Clear();
             reply.Allow(long.MaxValue);
-            _keyspace.Node.Damaged(shard, damage);
+            _keyspace.Node.ReportCorruption(shard, damage);
             return new(ViewStop.Damaged, asked, database);
         }
         finally
         {
             _room.ReturnScratch();
-            view.GiveBack();
+            view.Recycle();
         }
     }
 

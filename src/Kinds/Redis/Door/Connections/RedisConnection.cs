@@ -195,7 +195,7 @@ internal static class RedisConnection
             else if (TryRead(input, bypass, out ReadResult read))
             {
                 // A client that has sent more already must not hold up the thread of the node that has answered it.
-                if (!DoorThread.IsLent && scheduler.HasThreads) { await default(PoolThread); }
+                if (!DoorThread.AllowsInlineWork && scheduler.HasThreads) { await default(PoolThread); }
                 isLast = buffer.Take(input, read.Buffer, isTrusted: session.User is not null) && read.IsCompleted;
             }
             else if (bypass is null)

@@ -106,7 +106,7 @@ internal sealed class RespOutput(PipeWriter pipe, MemoryClient client) : IPushTa
             }
         }
 
-        replies.Clear(maxKept: client.KeptBytes);
+        replies.Clear(maxRetainedBytes: client.KeptBytes);
     }
 
     /// <summary>Sends a message that the client does not wait for.</summary>

@@ -25,7 +25,7 @@ internal sealed class RedisKeys(DoorHost host, INodeClient node, Keyspace keyspa
     // Showing a key holds one reply and its copies outside the request memory budget.
     private static readonly SemaphoreSlim Shows = new(4);
 
-    private readonly bool _isLocal = keyspace.Shards.All(node.Shows);
+    private readonly bool _isLocal = keyspace.Shards.All(node.CanServe);
 
     /// <inheritdoc/>
     public ValueTask<DashboardAnswer> ListAsync(KeyQuestion question, DashboardRequest request)

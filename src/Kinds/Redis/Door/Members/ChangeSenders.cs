@@ -28,7 +28,7 @@ internal sealed class ChangeSenders(RedisKeyspace keyspace)
         var member = new NodeId(reader.U64());
         var request = new Request(reader.Bool(), [], _seconds + LeaseSeconds);
         while (reader.Remaining > 0) { request.Shards.Add(new(reader.VarUInt())); }
-        if (reader.Failed || !request.Shards.All(keyspace.Node.Shows)) { return null; }
+        if (reader.Failed || !request.Shards.All(keyspace.Node.CanServe)) { return null; }
         bool continues = false;
         ImmutableInterlocked.Update(ref _requests, all =>
         {

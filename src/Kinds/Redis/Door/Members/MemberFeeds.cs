@@ -249,7 +249,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
     }
 
     // A source is kept for as long as possible, since a change may lose or repeat messages.
-    private NodeId SourceOf(ShardId shard) => keyspace.Node.HoldersOf(shard).Where(_reachable.Contains)
+    private NodeId SourceOf(ShardId shard) => keyspace.Node.NodesHosting(shard).Where(_reachable.Contains)
         .OrderBy(member => member != _sources.GetValueOrDefault(shard)).FirstOrDefault();
 
     private void Send(NodeId member, ByteWriter item) =>

@@ -86,7 +86,7 @@ internal sealed class RemoteChanges
         return isComplete;
     }
 
-    private NodeId SourceOf(ShardId shard) => _keyspace.Node.HoldersOf(shard)
+    private NodeId SourceOf(ShardId shard) => _keyspace.Node.NodesHosting(shard)
         .Where(member => member != _keyspace.Node.Node && _keyspace.Node.IsConnectedTo(member))
         .OrderBy(member => (_failures.GetValueOrDefault(member), member.Value)).FirstOrDefault();
 

@@ -46,9 +46,9 @@ internal sealed class MessageHistory(RedisKeyspace keyspace)
     /// <summary>True if the placement map wants a replica of a shard to leave.</summary>
     public static bool IsMoving(INodeClient node, ShardId shard)
     {
-        foreach (Placement replica in node.PlacementMap?.Find(shard)?.Wanted ?? [])
+        foreach (Placement replica in node.PlacementMap?.Find(shard)?.Desired ?? [])
         {
-            if (replica.Part == ReplicaPart.None) { return true; }
+            if (replica.Role == ReplicaRole.None) { return true; }
         }
 
         return false;

@@ -74,7 +74,7 @@ internal sealed class WaitQuery(
             if (!WaitTime.FoundNothing(reply.Span) || left <= 0) { return Done((byte[])[head, .. reply.Span]); }
 
             // The node forwards commands for a shard that has just left, but no change would wake the client here.
-            if (!source.Node.Shows(source.Shard)) { return Declined; }
+            if (!source.Node.CanServe(source.Shard)) { return Declined; }
             if (clientId is { } id) { keyspace.Blocked.Name(waiter, id); }
             await waiter.WaitAsync(TimeSpan.FromMilliseconds(Math.Min(left, int.MaxValue)), source.Stop)
                 .ConfigureAwait(false);

@@ -414,7 +414,7 @@ internal sealed class RedisSession
         bool isSkipped = Skipped > 0;
         if (isSkipped) { Skipped--; }
         if (Subscriptions.IsConfirming || (!IsMute && !isSkipped)) { Output.Take(_bytes); }
-        _bytes.Clear(maxKept: Output.Client.KeptBytes);
+        _bytes.Clear(maxRetainedBytes: Output.Client.KeptBytes);
         Tracking.End();
         Subscriptions.NoteSent();
     }

@@ -249,7 +249,7 @@ internal sealed class ScatterRoute(RedisSession session, ReplyWriter reply, LogR
             catch (CorruptFileException damage)
             {
                 part.Replies.Truncate(begin);
-                _keyspace.Node.Damaged(part.Shard, damage);
+                _keyspace.Node.ReportCorruption(part.Shard, damage);
                 return RequestOutcome.NoShard;
             }
             finally

@@ -20,7 +20,7 @@ internal sealed class ShardReplyRoom(RedisKeyspace keyspace, MemoryShare share, 
     public const string Refusal = "TRYAGAIN other replies have used up the memory (--request-memory-bytes)";
 
     private MemoryShare? _scratch;
-    private LargeCommandTurn? _turn;
+    private LargeCommandLock? _turn;
 
     /// <inheritdoc cref="ReplyRoom.NeedsTurn"/>
     public bool NeedsTurn { get; private set; }
@@ -52,7 +52,7 @@ internal sealed class ShardReplyRoom(RedisKeyspace keyspace, MemoryShare share, 
     /// <inheritdoc/>
     public bool TryTakeTurn()
     {
-        NeedsTurn = !(_turn ??= keyspace.NewLargeTurn()).TryTake();
+        NeedsTurn = !(_turn ??= keyspace.NewLargeTurn()).TryAcquire();
         return !NeedsTurn;
     }
 
@@ -60,13 +60,13 @@ internal sealed class ShardReplyRoom(RedisKeyspace keyspace, MemoryShare share, 
     public Task TakeTurnAsync()
     {
         NeedsTurn = false;
-        return _turn!.Claim();
+        return _turn!.AcquireAsync();
     }
 
     /// <inheritdoc/>
     public void ReturnScratch()
     {
         _scratch?.Shrink(0);
-        _turn?.Return();
+        _turn?.Release();
     }
 }

@@ -93,7 +93,7 @@ internal sealed class SlotMapKeeper(RedisKeyspace keyspace)
         ShardStatus?[] statuses = [.. shards.Select(shard => Node.StatusOf(shard.Shard))];
         PlacementReport? report =
             statuses.Contains(null) ? await keyspace.PlacementsAsync().ConfigureAwait(false) : null;
-        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.Held() ?? [];
+        Dictionary<ShardId, (NodeId Leader, long Bytes)> held = report?.LeadersAndSizes() ?? [];
         return [.. shards.Zip(statuses, (shard, own) => (shard.Slots, own?.LeaderNode ?? Reported(shard.Shard)))];
 
         NodeId Reported(ShardId shard) => held.GetValueOrDefault(shard).Leader;

@@ -52,8 +52,8 @@ internal sealed class PlainReads(RedisKeyspace keyspace) : IInlineCaller
         {
             foreach (ReadShard shard in read.Shards)
             {
-                shard.Mark?.GiveBack();
-                shard.View?.GiveBack();
+                shard.Mark?.Recycle();
+                shard.View?.Recycle();
             }
         }
 
@@ -85,10 +85,10 @@ internal sealed class PlainReads(RedisKeyspace keyspace) : IInlineCaller
     private ValueTask<ReadResult>[] RequestViews(PlainRead read)
     {
         var opening = new ValueTask<ReadResult>[read.Shards.Count];
-        bool hadMore = DoorThread.HasMore;
+        bool hadMore = DoorThread.HasMoreRequests;
         for (int i = 0; i < opening.Length; i++)
         {
-            DoorThread.HasMore = hadMore || i < opening.Length - 1;
+            DoorThread.HasMoreRequests = hadMore || i < opening.Length - 1;
 #pragma warning disable CA2012 // The caller awaits each once.
             opening[i] = keyspace.ShardClient.OpenAsync(read.Shards[i].Group.Shard, ReadLevel.Linearizable, this);
 #pragma warning restore CA2012

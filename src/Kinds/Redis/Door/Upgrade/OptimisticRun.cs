@@ -209,7 +209,7 @@ internal sealed class OptimisticRun(RedisSession session, PartCommitter committe
         }
         catch (CorruptFileException damage)
         {
-            _keyspace.Node.Damaged(first, damage);
+            _keyspace.Node.ReportCorruption(first, damage);
             return (null, CommitResult.Unread(RequestOutcome.NoShard));
         }
     }

@@ -74,7 +74,7 @@ public sealed class DraftJob(IReadOnlyList<Arguments> commands, ReplyWriter repl
         if (reply.Bytes.Capacity > Math.Max(MaxKeptBytes, 2 * _begin))
         {
             byte[] earlier = reply.Bytes.ToArray();
-            reply.Bytes.Clear(maxKept: MaxKeptBytes);
+            reply.Bytes.Clear(maxRetainedBytes: MaxKeptBytes);
             reply.Bytes.Raw(earlier);
         }
 

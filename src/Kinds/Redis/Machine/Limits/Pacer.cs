@@ -26,7 +26,7 @@ internal sealed class Pacer(Action<ICommandSteps> pause)
     public bool CanDefer { get; private set; }
 
     /// <summary>True if the node has waited long enough for short commands.</summary>
-    public bool IsSpent => _work > InlineSteps * _steps!.StepWork;
+    public bool IsSpent => _work > InlineSteps * _steps!.WorkPerStep;
 
     /// <summary>Is called whenever work is counted, and may throw.</summary>
     public Action? Watcher { get; set; }
@@ -38,7 +38,7 @@ internal sealed class Pacer(Action<ICommandSteps> pause)
     public void Yielded() => _work = 0;
 
     /// <summary>From now on, too much work under an undo log throws <see cref="AttemptTooLongException"/>.</summary>
-    public void BeginAttempt(Dataset data) => (_attempted, _stopAt) = (data, _work + (2 * _steps!.StepWork));
+    public void BeginAttempt(Dataset data) => (_attempted, _stopAt) = (data, _work + (2 * _steps!.WorkPerStep));
 
     /// <summary>Ends the attempt.</summary>
     public void EndAttempt() => (_attempted, _stopAt) = (null, long.MaxValue);
@@ -46,7 +46,7 @@ internal sealed class Pacer(Action<ICommandSteps> pause)
     /// <summary>Has the host run the rest of the command in steps.</summary>
     public void Defer(Action rest) => _steps!.Defer(() =>
     {
-        (CanDefer, _work, _stopAt) = (false, 0, _steps.StepWork);
+        (CanDefer, _work, _stopAt) = (false, 0, _steps.WorkPerStep);
         try
         {
             rest();
@@ -57,7 +57,7 @@ internal sealed class Pacer(Action<ICommandSteps> pause)
         }
     });
 
-    /// <summary>Counts work that is about to be done; see <see cref="ICommandSteps.StepWork"/>.</summary>
+    /// <summary>Counts work that is about to be done; see <see cref="ICommandSteps.WorkPerStep"/>.</summary>
     public void Spend(long units)
     {
         Watcher?.Invoke();

@@ -22,7 +22,7 @@ internal sealed class ListpackWriter
     /// <summary>Begins anew.</summary>
     public void Clear()
     {
-        _bytes.Clear(maxKept: 1024 * 1024);
+        _bytes.Clear(maxRetainedBytes: 1024 * 1024);
         _bytes.Reserve(HeaderBytes);
         _count = 0;
     }

@@ -52,7 +52,7 @@ internal sealed class PackedItems
     /// <summary>Writes the next item in place of what a buffer holds; numbers as text. False at the end.</summary>
     public bool Next(ByteWriter to)
     {
-        to.Clear(maxKept: 1024 * 1024);
+        to.Clear(maxRetainedBytes: 1024 * 1024);
         if (!Read(out ReadOnlySpan<byte> text, out long? number)) { return false; }
         if (number is { } value) { RdbInput.Write(value, to); }
         else { to.Raw(text); }

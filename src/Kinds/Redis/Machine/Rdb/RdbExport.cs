@@ -21,7 +21,7 @@ public static class RdbExport
         {
             checksum = Crc64.Add(checksum, to.Written);
             yield return to.WrittenMemory;
-            to.Clear(maxKept: 4 * StepBytes);
+            to.Clear(maxRetainedBytes: 4 * StepBytes);
         }
 
         to.U8((byte)RdbMark.End);

@@ -97,7 +97,7 @@ internal sealed class RdbInput
     /// <summary>Writes a string in place of what a buffer holds.</summary>
     public void String(ByteWriter to, int maxBytes = StringCommands.MostBytes)
     {
-        to.Clear(maxKept: 1024 * 1024);
+        to.Clear(maxRetainedBytes: 1024 * 1024);
         byte first = U8();
         if (first >> 6 != Special) { Copy(Length(first), to, (ulong)maxBytes); }
         else if (first == 0xC3) { Expand(to, (ulong)maxBytes); }

@@ -271,7 +271,7 @@ public sealed class RdbReader
 
     private Arguments Restore(RdbType type)
     {
-        _dump.Clear(maxKept: 2 * MostWholeBytes);
+        _dump.Clear(maxRetainedBytes: 2 * MostWholeBytes);
         _dump.U8((byte)type);
         _dump.Raw(_input.Marked);
         RdbOutput.Seal(_dump, 0, RdbValue.VersionOf(type));

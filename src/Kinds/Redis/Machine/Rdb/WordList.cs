@@ -35,7 +35,7 @@ internal sealed class WordList
     /// <summary>Forgets them.</summary>
     public void Clear()
     {
-        _bytes.Clear(maxKept: 1024 * 1024);
+        _bytes.Clear(maxRetainedBytes: 1024 * 1024);
         _ends.Clear();
     }
 

@@ -160,8 +160,8 @@ internal sealed class ScriptHost
         finally
         {
             (_pacer, memory.Script) = (null, 0);
-            _replyBytes.Clear(maxKept: 64 * 1024);
-            _wordBytes.Clear(maxKept: 64 * 1024);
+            _replyBytes.Clear(maxRetainedBytes: 64 * 1024);
+            _wordBytes.Clear(maxRetainedBytes: 64 * 1024);
             call.Data.Undo!.EndScript();
             if (ownsUndo) { call.Data.EndUndo(isKept); }
             if (ownsUndo && !isKept) { call.Runner.ForgetUndone(notes); }
@@ -421,7 +421,7 @@ internal sealed class ScriptHost
         bool isError = _replyBytes.Written[0] == (byte)'-';
         _hasStoredData |= !call.IsStatement && !isError && value.IsTrue
             && _replyBytes.Written[0] is not ((byte)':' or (byte)'+') && spec.Name is not ("time" or "xadd");
-        _replyBytes.Clear(maxKept: 64 * 1024);
+        _replyBytes.Clear(maxRetainedBytes: 64 * 1024);
         if (memory.IsBounded) { CheckLimits(_runner.Data, memory); }
         return isError ? Refuse(call, Counted(value), isProtected) : call.Return(value);
     }
@@ -461,7 +461,7 @@ internal sealed class ScriptHost
             return _runner?.Scope is null ? TooLarge : throw new LimitReachedException(TooLarge);
         }
 
-        _wordBytes.Clear(maxKept: 64 * 1024);
+        _wordBytes.Clear(maxRetainedBytes: 64 * 1024);
         Span<byte> digits = stackalloc byte[Numbers.MostDigits];
         Span<(int Start, int Length)> places = call.Count <= 64 ? stackalloc (int, int)[call.Count] : new (int, int)[call.Count];
         for (int i = 0; i < call.Count; i++)

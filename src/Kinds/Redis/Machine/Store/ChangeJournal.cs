@@ -195,7 +195,7 @@ public sealed class ChangeJournal
     {
         _hasEnteredEpoch = true;
         (int epoch, ImmutableArray<EpochStart> starts) = (HistoryEpoch.Read(store).Number, EpochStarts(store));
-        if (!EpochStart.IsDue(starts, epoch)) { return; }
+        if (!EpochStart.IsNewEpoch(starts, epoch)) { return; }
         if (entry.Value + _shift <= _last) { _shift = _last; }
         var value = new ByteWriter(32);
         EpochStart.WriteAll(value, starts.Add(new(epoch, (long)_last + 1)));

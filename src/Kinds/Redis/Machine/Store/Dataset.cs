@@ -345,7 +345,7 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         entry.Head.Write(_record);
         int offset = _record.Length;
         byte[]? own = body.Length > MinPooledBodyBytes && body.Length <= StringValue.MaxWholeBytes
-            ? _record.Exchange(ArrayPool<byte>.Shared.Rent(offset + body.Length))
+            ? _record.SwapBuffer(ArrayPool<byte>.Shared.Rent(offset + body.Length))
             : null;
         _record.Raw(body);
         KeyOf(entry);
@@ -360,8 +360,8 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         entry.Stored = entry.Head;
         entry.KeepBody(_record.Written[offset..]);
         _record.Clear();
-        if (own is not null) { ArrayPool<byte>.Shared.Return(_record.Exchange(own)); }
-        _record.Clear(maxKept: 64 * 1024);
+        if (own is not null) { ArrayPool<byte>.Shared.Return(_record.SwapBuffer(own)); }
+        _record.Clear(maxRetainedBytes: 64 * 1024);
         if (old.Type == KeyType.None) { Watches?.NoteCreated(this, entry); }
         if (old.Type == KeyType.None && Listener is { WantsNewKeys: true })
         {

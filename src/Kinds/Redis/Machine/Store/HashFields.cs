@@ -57,7 +57,7 @@ internal sealed class HashFields
     /// <returns>True if the field is new.</returns>
     public bool Put(ReadOnlySpan<byte> field, ReadOnlySpan<byte> value, Expiry end = default)
     {
-        _stored.Clear(maxKept: 64 * 1024);
+        _stored.Clear(maxRetainedBytes: 64 * 1024);
         _stored.VarUInt((ulong)end.Deadline);
         if (end.Deadline != 0) { _stored.VarInt(end.ExpiresAt); }
         _stored.Raw(value);

@@ -30,7 +30,7 @@ internal sealed class MemberPiece(RedisBudgets budgets, ByteWriter? buffer = nul
         }
 
         byte[]? last = isFull ? member.ToArray() : null;
-        _members.Clear(maxKept: 2 * budgets.PieceBytes);
+        _members.Clear(maxRetainedBytes: 2 * budgets.PieceBytes);
         return last;
     }
 }

@@ -16,7 +16,7 @@ internal sealed class RedisPartReader : IPartReader
     public ITransactionParts Open(in CommittedCommand command, IStoreWriter store, SlotRange slots)
     {
         var machine = new RedisMachine(new KeyCacheMemory(bytes: 0, secret: default));
-        machine.Hold(slots);
+        machine.SetInitialSlots(slots);
         ITransactionParts parts = machine.OpenForRead(store)!;
         machine.BeginWithoutSteps(command, store);
         return parts;

@@ -158,7 +158,8 @@ public abstract record RedisWorkload : SimWorkload
     {
         int process = _processes++;
         History.Add(HistoryEvent.Create(process, HistoryEventType.Invoke, function, cluster.Now, key, argument));
-        History.Add(HistoryEvent.Create(process, HistoryEventType.Ok, function, cluster.Now, key, value, more: more));
+        History.Add(
+            HistoryEvent.Create(process, HistoryEventType.Ok, function, cluster.Now, key, value, extraFields: more));
     }
 
     /// <summary>Notes what may happen from a time on, without anybody's doing, and is never heard of.</summary>
@@ -221,7 +222,7 @@ public abstract record RedisWorkload : SimWorkload
         public HistoryOperation Begin(string function, string? key, JsonNode? value = null, bool alone = false, params ReadOnlySpan<(string, JsonNode?)> more)
         {
             int process = alone ? _workload._processes++ : _process;
-            _workload.History.Add(HistoryEvent.Create(process, HistoryEventType.Invoke, function, Cluster.Now, key, value, more: more));
+            _workload.History.Add(HistoryEvent.Create(process, HistoryEventType.Invoke, function, Cluster.Now, key, value, extraFields: more));
             return _workload.History.Operations[^1];
         }
 
@@ -265,7 +266,7 @@ public abstract record RedisWorkload : SimWorkload
 
         private void End(HistoryOperation asked, HistoryEventType type, JsonNode? value, params ReadOnlySpan<(string, JsonNode?)> more)
         {
-            _workload.History.Add(HistoryEvent.Create(asked.Process, type, asked.Function, Cluster.Now, value: value, more: more));
+            _workload.History.Add(HistoryEvent.Create(asked.Process, type, asked.Function, Cluster.Now, value: value, extraFields: more));
             if (type == HistoryEventType.Info && asked.Process == _process) { _process = _workload._processes++; }
         }
     }

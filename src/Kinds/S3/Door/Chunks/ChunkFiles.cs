@@ -170,7 +170,8 @@ internal sealed class ChunkFiles(ChunkServiceOptions options, ChunkDisk disk, IC
         for (int polls = 0; ; polls++)
         {
             uint? epoch = await ledger.EpochAsync(volume).ConfigureAwait(false);
-            bool isElsewhere = options.Volumes.PlacementsOf(volume) is { } map && map.On(options.Node.Node) is null;
+            bool isElsewhere =
+                options.Volumes.PlacementsOf(volume) is { } map && map.DesiredOn(options.Node.Node) is null;
             if (epoch is not null || isElsewhere || polls == ReplicaPolls) { return epoch; }
             await Task.Delay(ReplicaPause, options.Scheduler).ConfigureAwait(false);
         }
@@ -253,7 +254,7 @@ internal sealed class ChunkFiles(ChunkServiceOptions options, ChunkDisk disk, IC
     {
         using IFile file = Files.Open(path, check == ChunkCheck.Durable ? OpenMode.ReadWrite : OpenMode.Read);
         if (check == ChunkCheck.Durable) { file.Sync(); }
-        if (check != ChunkCheck.Header) { file.ForgetCached(0, file.Length); }
+        if (check != ChunkCheck.Header) { file.DropPageCache(0, file.Length); }
         header = ChunkFile.ReadHeader(file, id);
         if (header is null || file.Length != header.Bytes + header.Length) { return ChunkStatus.Damaged; }
         if (check == ChunkCheck.Header) { return ChunkStatus.Ok; }

@@ -19,7 +19,7 @@ internal sealed class ChunkLedger(INodeClient node) : IChunkLedger
         try { return view is null ? null : LedgerQueries.Head(view).Epoch; }
         catch (CorruptFileException damage)
         {
-            node.Damaged(volume, damage);
+            node.ReportCorruption(volume, damage);
             return null;
         }
         catch (DiskException) { return null; }

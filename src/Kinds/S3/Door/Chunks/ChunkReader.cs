@@ -54,7 +54,7 @@ internal sealed class ChunkReader
         ShardPlacements? map = _options.Volumes.PlacementsOf(_volume.Shard);
         List<NodeId> voters = VolumeLayout.VotersOf(_volume, map);
         NodeId self = _options.Node.Node;
-        foreach (NodeId member in map?.Wanted.Concat(map.Members).Select(static replica => replica.Node) ?? [])
+        foreach (NodeId member in map?.Desired.Concat(map.Members).Select(static replica => replica.Node) ?? [])
         {
             if (_sources.Exists(source => source.Member == member)) { continue; }
             int position = voters.IndexOf(member);

@@ -86,9 +86,9 @@ internal sealed class ChunkService : IDisposable
         {
             Writer.CheckQuota();
             using var upload = new BodyUpload(service._options, service._uploads, Writer, id, stop);
-            int givenUp = service._options.Node.GivenUpMembers.Count;
+            int givenUp = service._options.Node.LostMembers.Count;
             StoredBody body = await upload.RunAsync(source, length).ConfigureAwait(false);
-            if (service._options.Node.GivenUpMembers.Count == givenUp) { return body; }
+            if (service._options.Node.LostMembers.Count == givenUp) { return body; }
 
             // The members that have stored the first chunks may be gone.
             Abandon(body);

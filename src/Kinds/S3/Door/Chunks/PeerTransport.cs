@@ -15,13 +15,14 @@ internal sealed class PeerTransport(INodeClient node) : IChunkTransport
     /// <inheritdoc/>
     public Action<IChunkLink>? Taker
     {
-        set => node.BulkCalls?.Taker = value is null ? null : call => value(new Link(call, sendsGreeting: true));
+        set => node.BulkConnections?.AcceptHandler =
+            value is null ? null : call => value(new Link(call, sendsGreeting: true));
     }
 
     /// <inheritdoc/>
     public ValueTask<IChunkLink?> ConnectAsync(NodeId member)
     {
-        if (node.BulkCalls is not { } calls || !node.IsConnectedTo(member)) { return default; }
+        if (node.BulkConnections is not { } calls || !node.IsConnectedTo(member)) { return default; }
         lock (_gate)
         {
             return new(_lastDials[member] = DialAsync(calls, member, _lastDials.GetValueOrDefault(member)));
@@ -44,7 +45,7 @@ internal sealed class PeerTransport(INodeClient node) : IChunkTransport
     {
         private bool _isGreeted;
 
-        public bool SendsFiles => call.IsPlain && Platform.HasSendFile;
+        public bool SendsFiles => call.IsPlaintext && Platform.HasSendFile;
 
         // The first asynchronous receive has made the socket non-blocking.
         public int SendFileNow(ReadOnlySpan<byte> frame, IFile file, long offset, int count) =>
@@ -55,7 +56,7 @@ internal sealed class PeerTransport(INodeClient node) : IChunkTransport
             try
             {
                 if (!_isGreeted) { await GreetAsync().ConfigureAwait(false); }
-                if (call.IsPlain)
+                if (call.IsPlaintext)
                 {
                     int sent = await call.Socket.SendAsync(segments).ConfigureAwait(false);
                     if (sent < segments.Sum(static segment => segment.Count)) { throw new EndOfStreamException(); }

@@ -11,7 +11,7 @@ internal static class VolumeLayout
     {
         List<NodeId> initial = [.. volume.Voters.Select(static voter => voter.Node)];
         List<NodeId> current =
-            [.. map?.Wanted.Where(static one => one.Part == ReplicaPart.Voter).Select(static one => one.Node) ?? []];
+            [.. map?.Desired.Where(static one => one.Role == ReplicaRole.Voter).Select(static one => one.Node) ?? []];
         var later = new Queue<NodeId>(current.Where(member => !initial.Contains(member)));
         List<NodeId> voters = [];
         foreach (NodeId member in initial)

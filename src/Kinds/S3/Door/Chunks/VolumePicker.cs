@@ -81,7 +81,7 @@ internal sealed class VolumePicker(ChunkServiceOptions options, ShardId index, b
     {
         if (candidates.Count == 0) { return true; }
         int width = Math.Max(1, candidates[^1].Target.Voters.Count);
-        int members = options.Node.HoldersOf(options.Node.ClusterShard).Count;
+        int members = options.Node.NodesHosting(options.Node.ClusterShard).Count;
         int wanted = members <= width ? 1 : ((OpenVolumesPerMember * members) + width - 1) / width;
 
         // Volumes that stay empty show that more of them would not help.

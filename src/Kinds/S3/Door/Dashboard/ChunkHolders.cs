@@ -37,7 +37,8 @@ internal static class ChunkHolders
             .ConfigureAwait(false);
         var page = new JsonObject
         {
-            ["index"] = new JsonArray([.. node.HoldersOf(call.Exchange.Shard).Select(static id => Holder(id, null))]),
+            ["index"] =
+                new JsonArray([.. node.NodesHosting(call.Exchange.Shard).Select(static id => Holder(id, null))]),
             ["chunks"] = new JsonArray([.. chunks.Take(MaxChunks).Select(static chunk => chunk.Json)]),
             ["more"] = chunks.Length > MaxChunks,
         };

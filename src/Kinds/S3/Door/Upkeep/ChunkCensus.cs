@@ -43,7 +43,7 @@ internal sealed class ChunkCensus(UpkeepContext context, ReplicaClient replicas)
             }
 
             // The ledgers are quicker for a large keyspace. They cover the index only if it has waited for its chunks.
-            bool isGated = plan.KeepsTransactions && context.Node.Volumes.GateOf(keyspace.Shard) is { } gate
+            bool isGated = plan.KeepsTransactions && context.Node.Volumes.ChunkGateOf(keyspace.Shard) is { } gate
                 && gate.IncompleteUntil <= context.Node.StatusOf(keyspace.Shard)?.Applied;
             Task<ChunkShortfall>? ledgers = isGated ? AskLedgersAsync(keyspace, plan, ends.Token) : null;
             ChunkShortfall count = await AskIndexAsync(keyspace, plan, ends.Token).ConfigureAwait(false);

@@ -44,7 +44,7 @@ internal sealed class LedgerRecovery(UpkeepContext context, ReplicaClient replic
     /// <summary>Walks the index. After a failure it begins again later.</summary>
     public async Task<bool> RunAsync(Keyspace map, ShardId shard, CancellationToken stop)
     {
-        int givenUp = context.Node.GivenUpMembers.Count;
+        int givenUp = context.Node.LostMembers.Count;
         bool isDone = await TryWalkAsync(shard, stop).ConfigureAwait(false);
         if (isDone) { context.Reconciled[shard] = givenUp; }
         _pause = isDone ? TimeSpan.Zero : _pause < MaxPause ? _pause + UpkeepContext.Tick : _pause;
@@ -61,7 +61,7 @@ internal sealed class LedgerRecovery(UpkeepContext context, ReplicaClient replic
         foreach (IGrouping<ShardId, (ChunkId, ChunkRef)> chunks in BodyQueries.ChunksInUse(view).Chunk(PageChunks)
             .SelectMany(static page => page.GroupBy(static one => one.Chunk.Volume)))
         {
-            if (node.Keyspaces.Find(index)?.VolumeOf(chunks.Key) is { } volume && !node.IsVacant(volume.Shard)
+            if (node.Keyspaces.Find(index)?.VolumeOf(chunks.Key) is { } volume && !node.HasLostAllHosts(volume.Shard)
                 && !await TryReinstateAsync(index, volume, [.. chunks], stop).ConfigureAwait(false))
             {
                 return false;
@@ -89,7 +89,7 @@ internal sealed class LedgerRecovery(UpkeepContext context, ReplicaClient replic
             return false;
         }
 
-        VolumeMember[] members = [.. status.Replicas.Where(one => !context.Node.GivenUpMembers.Contains(one.Node))];
+        VolumeMember[] members = [.. status.Replicas.Where(one => !context.Node.LostMembers.Contains(one.Node))];
         int?[]?[] files = await Task.WhenAll(members.Select(member =>
             replicas.FragmentsAsync(member.Node, shard, ids, isDurable: true, stop).AsTask())).ConfigureAwait(false);
         LedgerRow[] rows = [.. chunks.Select(RowOf).Where((_, i) => now[i].Fate == ChunkFate.Listed)];

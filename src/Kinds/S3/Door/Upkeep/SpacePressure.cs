@@ -10,8 +10,8 @@ internal static class SpacePressure
     public static SpaceLevel Of(INodeVolumes volumes, Keyspace keyspace) => volumes.IsDiskFull
         ? SpaceLevel.Scarce
         : keyspace.Volumes
-            .SelectMany(volume => volumes.PlacementsOf(volume.Shard)?.Wanted ?? [])
-            .Where(static replica => replica.Part != ReplicaPart.Learner) // A standby member must not slow uploads.
+            .SelectMany(volume => volumes.PlacementsOf(volume.Shard)?.Desired ?? [])
+            .Where(static replica => replica.Role != ReplicaRole.Learner) // A standby member must not slow uploads.
             .Select(place => OfDisk(volumes.DiskOf(place.Node)))
             .Append(OfQuota(volumes, keyspace))
             .Max();

@@ -60,7 +60,7 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
     /// <summary>See <see cref="ReplicaProgress.CopiedAt"/>. Any thread.</summary>
     public long CopiedAt => Volatile.Read(ref _copiedAt);
 
-    private IReadOnlyList<NodeId> Holders => _context.Node.StandbyRegion().HoldersOf(volume.Shard);
+    private IReadOnlyList<NodeId> Holders => _context.Node.StandbyRegion().AssignedMembersOf(volume.Shard);
 
     /// <summary>Takes the member's current role. Returns true if the whole ledger must be compared again.</summary>
     /// <param name="files">The files of a scan.</param>
@@ -164,7 +164,7 @@ internal sealed class StandbyCopies(LocalVolume volume, RepairQueue queue)
     // The index waits for k members, and no file is deleted meanwhile, so further copies would fill the disk.
     private bool IsIndexStalled() => _members.Length < volume.Volume.Erasure.Data
         && Holders.Count >= volume.Volume.Erasure.Data
-        && _context.Node.Volumes.GateOf(volume.Index) is { IsWaiting: true };
+        && _context.Node.Volumes.ChunkGateOf(volume.Index) is { IsWaiting: true };
 
     // A former voter may have the same fragment as another one, if a switch has interrupted their repairs.
     private bool IsWanted(LedgerRow row, VolumeStatus status) => row.Set.FragmentOf(volume.Replica) is { } listed

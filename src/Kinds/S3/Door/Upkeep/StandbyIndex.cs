@@ -25,7 +25,7 @@ internal sealed class StandbyIndex(
     /// <summary>Works until nothing waits any more.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
-        while (gate.IsWaiting && context.Node.Volumes.GateOf(index) == gate)
+        while (gate.IsWaiting && context.Node.Volumes.ChunkGateOf(index) == gate)
         {
             _polls++;
             LogIndex offered = gate.OfferedSnapshot;
@@ -58,12 +58,12 @@ internal sealed class StandbyIndex(
         if (Release(log) is { } needed && gate.IsFull && await HasAllChunksAsync(stop).ConfigureAwait(false))
         {
             gate.IncompleteUntil = LogIndex.Max(gate.IncompleteUntil, needed);
-            ReleaseThrough(log, log.Newest);
+            ReleaseThrough(log, log.LastCommitted);
             context.Log.Write(LogSeverity.Warning, "standby-skips-chunks", new LogField("shard", (long)index.Value));
             return;
         }
 
-        if (gate.Released >= log.Newest) { return; }
+        if (gate.Released >= log.LastCommitted) { return; }
         HashSet<ChunkId> left = [.. Waiting(log).SelectMany(ChunksOf).Select(static chunk => chunk.Id)
             .Where(id => !_settled.ContainsKey(id)).Take(PageChunks)];
         foreach (IGrouping<ShardId, ChunkId> ids in awaited.Where(ids => ids.Any(left.Contains)))
@@ -92,8 +92,8 @@ internal sealed class StandbyIndex(
             }
         }
 
-        ReleaseThrough(log, needed <= log.Newest ? log.Newest : whole);
-        return needed <= log.Newest ? null : needed;
+        ReleaseThrough(log, needed <= log.LastCommitted ? log.LastCommitted : whole);
+        return needed <= log.LastCommitted ? null : needed;
     }
 
     private void ReleaseThrough(HeldLog log, LogIndex last)
@@ -110,15 +110,15 @@ internal sealed class StandbyIndex(
     private (NodeId[] Members, int Needed) HoldersOf(KeyspaceVolume volume)
     {
         (NodeId self, StandbyLayout layout) = (context.Node.Node, context.Node.StandbyRegion());
-        NodeId[] members = [.. layout.HoldersOf(volume.Shard).OrderBy(one => one != self)];
-        if (layout.ReplicasOf(volume.Shard) >= layout.Members.Count)
+        NodeId[] members = [.. layout.AssignedMembersOf(volume.Shard).OrderBy(one => one != self)];
+        if (layout.ReplicaCountOf(volume.Shard) >= layout.Members.Count)
         {
             if (volume.Erasure.IsNone) { return ([self], 1); }
             members = [.. members.Prepend(self).Distinct()];
         }
 
         // A region that is too small for the code can never read the chunk.
-        return (members, volume.Erasure.IsNone ? layout.WitnessesOf(volume.Shard)
+        return (members, volume.Erasure.IsNone ? layout.OverlapQuorumOf(volume.Shard)
             : members.Length < volume.Erasure.Data ? 1
             : volume.Erasure.Data);
     }
@@ -146,7 +146,7 @@ internal sealed class StandbyIndex(
     // Once the target of a move has caught up, the planner may drop any holder.
     private async Task<bool> MayLoseHolderAsync(ShardId volume, NodeId[] members, CancellationToken stop)
     {
-        int factor = context.Node.StandbyRegion().FactorOf(volume);
+        int factor = context.Node.StandbyRegion().ReplicationFactorOf(volume);
         if (members.Length <= factor || Elsewhere(volume) is null) { return false; }
         ReplicaProgress?[] all = await Task.WhenAll(
             members.Select(one => replicas.ProgressAsync(one, volume, stop).AsTask())).ConfigureAwait(false);

@@ -51,7 +51,7 @@ internal static class StorageMetrics
                 "quorate_s3_standby_lag_seconds", "gauge",
                 "How long the oldest chunk that this standby member lacks has waited.",
                 keyspaces.SelectMany(static keyspace => keyspace.Volumes)
-                    .Where(volume => context.Node.StandbyRegion().ReliesOn(context.Node.Node, volume.Shard))
+                    .Where(volume => context.Node.StandbyRegion().IsEstablishedOn(context.Node.Node, volume.Shard))
                     .Select(volume => keepers.Find(volume.Shard)?.Standby.LagSeconds ?? double.PositiveInfinity)
                     .Append(IndexLagOf(context.Node, keyspaces)).Max());
         }
@@ -64,7 +64,7 @@ internal static class StorageMetrics
 
     // An object is safe only once the index has applied it, so the lag is not zero while an index waits.
     private static double IndexLagOf(INodeClient node, Keyspace[] keyspaces) =>
-        !keyspaces.Any(one => node.Volumes.GateOf(one.Shard) is { IsWaiting: true }) ? 0
+        !keyspaces.Any(one => node.Volumes.ChunkGateOf(one.Shard) is { IsWaiting: true }) ? 0
         : node.StandbyLag is { } lag && lag != TimeSpan.MaxValue ? lag.TotalSeconds
         : double.PositiveInfinity;
 }

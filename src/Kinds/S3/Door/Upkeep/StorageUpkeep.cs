@@ -60,7 +60,7 @@ internal sealed class StorageUpkeep
         while (Keyspaces.Length == 0) { await _context.Scheduler.NextPassAsync(Tick, stop).ConfigureAwait(false); }
         _context.Node.Volumes.KeepReplicasWhile(volume =>
             UpkeepContext.WasRecovered(_context.Node) && _keepers.Find(volume)?.MayHaveUnrecordedFiles != false);
-        _context.Node.Volumes.MeasureCopiesWith(volume => _keepers.Find(volume)?.Standby.LagOnceCopied);
+        _context.Node.Volumes.SetStandbyLagProvider(volume => _keepers.Find(volume)?.Standby.LagOnceCopied);
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Func<CancellationToken, Task>[] loops =
             [FollowAsync, CompareAsync, CompareAsync, RepairAsync, RepairAsync, ScrubAsync];
@@ -160,7 +160,7 @@ internal sealed class StorageUpkeep
 
         foreach (ShardId index in Keyspaces.Select(static one => one.Shard).Except(_standbys.Keys))
         {
-            if (_context.Node.Volumes.GateOf(index) is not { IsWaiting: true } gate) { continue; }
+            if (_context.Node.Volumes.ChunkGateOf(index) is not { IsWaiting: true } gate) { continue; }
             var standby = new StandbyIndex(_context, _keepers, _replicas, index, gate);
             _standbys[index] = _context.GuardAsync("s3-keeper", index, () => standby.RunAsync(stop), stop);
         }

@@ -53,11 +53,11 @@ internal sealed class UpkeepContext(
 
     /// <summary>True if a recovery may have left indexes and ledgers at different moments.</summary>
     public static bool WasRecovered(INodeClient node) =>
-        !node.GivenUpMembers.IsEmpty && node.Level >= FeatureLevel.VolumeRecovery;
+        !node.LostMembers.IsEmpty && node.Level >= FeatureLevel.VolumeRecovery;
 
     /// <summary>True if a <see cref="LedgerRecovery"/> is due for an index, as far as this member knows.</summary>
     public bool NeedsReconciling(ShardId index) => WasRecovered(node)
-        && Reconciled.GetValueOrDefault(index) < node.GivenUpMembers.Count
+        && Reconciled.GetValueOrDefault(index) < node.LostMembers.Count
         && node.Keyspaces.Find(index) is { IsRestoring: false };
 
     /// <summary>Shortens a period to a quarter of an epoch, which matters only where epochs are tiny.</summary>
@@ -89,7 +89,7 @@ internal sealed class UpkeepContext(
         }
         catch (CorruptFileException damage)
         {
-            node.Damaged(shard, damage);
+            node.ReportCorruption(shard, damage);
         }
         catch (DiskException) when (!scheduler.HasThreads)
         {

@@ -110,7 +110,8 @@ internal sealed class VolumeKeeper : IDisposable
             await Suspects.CheckAsync(found.Missing, stop).ConfigureAwait(false);
 
             // Strays need a current index, which may in turn wait for this keeper.
-            if (found.Strays is { } strays && _context.Node.Volumes.GateOf(Volume.Index) is not { IsWaiting: true })
+            if (found.Strays is { } strays
+                && _context.Node.Volumes.ChunkGateOf(Volume.Index) is not { IsWaiting: true })
             {
                 await _strays.HandleAsync(strays, status.Head.Epoch, stop).ConfigureAwait(false);
             }
@@ -134,7 +135,7 @@ internal sealed class VolumeKeeper : IDisposable
     private static ulong Fingerprint(List<ChunkId> files) => files.Aggregate(0UL, static (sum, id) =>
         unchecked(sum + ((id.Body.Run ^ (id.Body.Counter * 0x9E3779B97F4A7C15)) * ((2UL * id.Number) + 1)) + 1));
 
-    private bool IsGivenUp(VolumeMember member) => _context.Node.GivenUpMembers.Contains(member.Node);
+    private bool IsGivenUp(VolumeMember member) => _context.Node.LostMembers.Contains(member.Node);
 
     // After a takeover, a replica that gets no vote may have the only file of a chunk.
     private bool ReportsFiles(VolumeStatus status) => status.Voters.Contains(Volume.Replica)
@@ -178,7 +179,7 @@ internal sealed class VolumeKeeper : IDisposable
     private async Task<bool> HasUnlistedOrphansAsync(VolumeStatus status, CancellationToken stop)
     {
         INodeClient node = _context.Node;
-        if (!UpkeepContext.WasRecovered(node) || node.IsVacant(Volume.Index)) { return false; }
+        if (!UpkeepContext.WasRecovered(node) || node.HasLostAllHosts(Volume.Index)) { return false; }
         using IReadView? ledger = _context.ReadLocal(Volume.Shard);
         if (ledger is null) { return true; }
         ChunkId[] lost = [.. LedgerQueries.Rows(ledger)
@@ -189,7 +190,7 @@ internal sealed class VolumeKeeper : IDisposable
 
     private async Task AskIfReconciledAsync(CancellationToken stop)
     {
-        foreach (NodeId member in _context.Node.HoldersOf(Volume.Index))
+        foreach (NodeId member in _context.Node.NodesHosting(Volume.Index))
         {
             IndexProgress? progress = await _context.Replicas
                 .IndexProgressAsync(member, Volume.Index, isFresh: false, stop).ConfigureAwait(false);

@@ -18,7 +18,7 @@ public sealed class IndexMachine : KindMachine, IChunkIndexMachine, IStateMachin
     /// <inheritdoc/>
     protected override DumpContent Dumps => S3Kind.Machine.Dumps;
 
-    /// <summary>Reads what <see cref="WriteChunks"/> wrote.</summary>
+    /// <summary>Reads what <see cref="WriteChunkReferences"/> wrote.</summary>
     public static List<(ShardId Volume, ChunkId Id)> ReadChunks(ReadOnlySpan<byte> bytes)
     {
         List<(ShardId, ChunkId)> chunks = [];
@@ -31,7 +31,7 @@ public sealed class IndexMachine : KindMachine, IChunkIndexMachine, IStateMachin
     }
 
     /// <inheritdoc/>
-    public void WriteChunks(ReadOnlySpan<byte> command, ByteWriter chunks)
+    public void WriteChunkReferences(ReadOnlySpan<byte> command, ByteWriter chunks)
     {
         var from = new ByteReader(command);
         var code = (CommandCode)from.U8();
@@ -68,19 +68,19 @@ public sealed class IndexMachine : KindMachine, IChunkIndexMachine, IStateMachin
     }
 
     /// <inheritdoc/>
-    public void Finish(IStoreWriter store) => _state.Finish(store);
+    public void FlushBufferedWrites(IStoreWriter store) => _state.Finish(store);
 
     /// <inheritdoc/>
-    public void Rest() => _inlineBytes = null;
+    public void TrimMemory() => _inlineBytes = null;
 
     /// <inheritdoc/>
     public int FilterPrefixLength(ReadOnlySpan<byte> key) => IndexRows.FilterPrefixLength(key);
 
     /// <inheritdoc/>
-    public bool IsBulk(ReadOnlySpan<byte> key) => IndexRows.KindOf(key) == RowKind.Inline;
+    public bool UsesValueFile(ReadOnlySpan<byte> key) => IndexRows.KindOf(key) == RowKind.Inline;
 
     /// <inheritdoc/>
-    public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => IsBulk(key) ? 0 : null;
+    public int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => UsesValueFile(key) ? 0 : null;
 
     /// <inheritdoc/>
     public ICompactionFilter? CreateCompactionFilter(IStoreReader store) => null;

@@ -56,7 +56,7 @@ public readonly record struct HolderSet(ErasureScheme Erasure, ImmutableArray<Ho
     public bool IsTaken(Holder claim, ImmutableArray<ReplicaId> voters) => !Erasure.IsNone && Holders.Any(holder =>
         holder.Fragment == claim.Fragment && holder.Replica != claim.Replica && voters.Contains(holder.Replica));
 
-    /// <inheritdoc cref="IVolumeMachine.CanSpare"/>
+    /// <inheritdoc cref="IVolumeMachine.CanRemoveReplica"/>
     public bool CanSpare(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard)
     {
         if (FragmentOf(leaving) is not { } fragment) { return true; }

@@ -25,7 +25,7 @@ public sealed class VolumeMachine : KindMachine, IVolumeMachine
     public long ChunkCount => _book.Head.Chunks;
 
     /// <inheritdoc/>
-    public bool CanSpare(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard) =>
+    public bool CanRemoveReplica(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard) =>
         _book.Sets.All(set => set.CanSpare(leaving, voters, isHeard));
 
     /// <inheritdoc/>
@@ -38,7 +38,7 @@ public sealed class VolumeMachine : KindMachine, IVolumeMachine
     public bool NeedsQuota(ReadOnlySpan<byte> command) => command is [(byte)LedgerOperation.Add, ..];
 
     /// <inheritdoc/>
-    public void Finish(IStoreWriter store) => _book.Finish(store);
+    public void FlushBufferedWrites(IStoreWriter store) => _book.Finish(store);
 
     /// <inheritdoc/>
     public int FilterPrefixLength(ReadOnlySpan<byte> key) => key.Length;

@@ -101,7 +101,7 @@ internal sealed class ChunkInvariant(SimCluster cluster, ShardId indexShard) : I
         KeyspaceVolume? volume = core.Keyspaces.Find(indexShard)?.VolumeOf(shard);
         if (volume is null && shard != indexShard) { return; }
         Progress progress = ProgressOf(shard);
-        using IDisposable aside = node.Disk.Aside();
+        using IDisposable aside = node.Disk.SuspendFaults();
         using IReadView? view = core.OpenLocalView(shard);
         if (view is null || view.AppliedIndex <= progress.Read) { return; }
         Changes++;

@@ -23,7 +23,8 @@ internal sealed class TakeoverInvariant(SimCluster cluster, ShardId index, Chunk
         foreach (SimNode node in cluster.Nodes)
         {
             node.OnPublished(_ => _incompleteUntil =
-                LogIndex.Max(_incompleteUntil, node.Core?.Volumes.GateOf(index)?.IncompleteUntil ?? LogIndex.Zero));
+                LogIndex.Max(
+                    _incompleteUntil, node.Core?.Volumes.ChunkGateOf(index)?.IncompleteUntil ?? LogIndex.Zero));
         }
     }
 
@@ -31,7 +32,7 @@ internal sealed class TakeoverInvariant(SimCluster cluster, ShardId index, Chunk
     {
         if (change is { Name: "standby-state", Detail: "state=sealed" })
         {
-            using IDisposable aside = cluster.Nodes[node].Disk.Aside();
+            using IDisposable aside = cluster.Nodes[node].Disk.SuspendFaults();
             using IReadView? view = cluster.Nodes[node].Core?.OpenLocalView(index);
             if (view is null) { return; }
             _sealed[node] = (view.AppliedIndex, [.. BodyQueries.ChunksInUse(view).Select(static one => one.Id)]);

@@ -22,7 +22,7 @@ internal sealed class Rehearsal : EmptyStore, IStoreWriter
         write(batch);
         _reply.Clear();
         _machine.Apply(new(default, default, batch.Finish().Span) { Level = level }, this, _reply);
-        _machine.Finish(this);
+        _machine.FlushBufferedWrites(this);
         var reply = new BatchReply(_reply.Written);
         return reply.Status != BatchStatus.Done ? "its vhost does not exist, and the file does not define it"
             : reply.Next() is { Outcome: not Outcome.Done } failure ? failure.Text

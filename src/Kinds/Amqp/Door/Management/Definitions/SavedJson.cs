@@ -23,7 +23,7 @@ internal static class SavedJson
     {
         try
         {
-            ReadOnlyMemory<byte> json = SavedText.ToUtf8(file);
+            ReadOnlyMemory<byte> json = TextFileDecoder.ToUtf8(file);
             if (json.Span.Trim(" \t\r\n"u8).IsEmpty) { throw ManagementException.Invalid("The file is empty."); }
             CheckTokens(json.Span);
             return JsonDocument.Parse(json, Options);
@@ -34,7 +34,7 @@ internal static class SavedJson
             string reason = e.Message.Split(" LineNumber:")[0];
             throw ManagementException.Invalid($"The file is not valid JSON{line}: {reason}");
         }
-        catch (SavedTextException e)
+        catch (TextDecodingException e)
         {
             throw ManagementException.Invalid(
                 $"Line {e.Line} of the file is not valid {e.EncodingName}. Save the file as UTF-8.");
