@@ -26,8 +26,8 @@ public enum SplitStage : byte
 
 /// <summary>
 /// A step in splitting a keyspace until it has the number of shards that an operator requested
-/// (<see cref="Keyspace.TargetShardCount"/>). The leader of its first shard proposes the steps to the cluster's metadata.
-/// The values are stored in the log.
+/// (<see cref="Keyspace.TargetShardCount"/>). The leader of its first shard proposes the steps to the cluster's
+/// metadata. The values are stored in the log.
 /// </summary>
 public enum GrowthStep : byte
 {

@@ -66,7 +66,8 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     /// <param name="now">The Unix time, which may be wrong.</param>
     /// <param name="clock">The shard's clock.</param>
     /// <param name="after">
-    /// A Unix time that the new epoch must follow, such as the <see cref="MinUnixTimeAt"/> of the shard that was backed up.
+    /// A Unix time that the new epoch must follow, such as the <see cref="MinUnixTimeAt"/> of the shard that was backed
+    /// up.
     /// </param>
     public HistoryEpoch Next(long now, long clock = 0, long after = 0) =>
         new(Math.Clamp(Math.Max(now, Math.Max(MinUnixTimeAt(clock), after) + 1000), MinMilliseconds,

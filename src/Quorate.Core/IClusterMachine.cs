@@ -9,14 +9,14 @@ namespace Quorate.Core;
 public interface IClusterMachine
 {
     /// <summary>
-    /// True if the command requests a membership change. The leader passes it to <see cref="ValidateMemberChange"/> before
-    /// appending it.
+    /// True if the command requests a membership change. The leader passes it to <see cref="ValidateMemberChange"/>
+    /// before appending it.
     /// </summary>
     bool ChangesMembers(ReadOnlySpan<byte> command);
 
     /// <summary>
-    /// True if the command changes state on which <see cref="ValidateMemberChange"/> depends. The leader then serializes it
-    /// with the membership changes.
+    /// True if the command changes state on which <see cref="ValidateMemberChange"/> depends. The leader then
+    /// serializes it with the membership changes.
     /// </summary>
     bool AffectsMemberChanges(ReadOnlySpan<byte> command) => false;
 

@@ -201,8 +201,8 @@ public interface IStateMachine
     }
 
     /// <summary>
-    /// True if a leader must propose a <see cref="EncodeReachability"/> when it is elected, and whenever a member becomes
-    /// unreachable.
+    /// True if a leader must propose a <see cref="EncodeReachability"/> when it is elected, and whenever a member
+    /// becomes unreachable.
     /// </summary>
     bool TracksReachability => false;
 

@@ -431,8 +431,8 @@ public abstract record PlacementChange
     public sealed record BeginSplit(ShardId Shard, int Slot) : PlacementChange;
 
     /// <summary>
-    /// A step in splitting a keyspace until it has <see cref="Keyspace.TargetShardCount"/> shards. A late or repeated step
-    /// is harmless.
+    /// A step in splitting a keyspace until it has <see cref="Keyspace.TargetShardCount"/> shards. A late or repeated
+    /// step is harmless.
     /// </summary>
     /// <param name="Keyspace">The keyspace's first shard.</param>
     /// <param name="Step">The step.</param>

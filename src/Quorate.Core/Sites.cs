@@ -45,8 +45,8 @@ public readonly record struct SiteQuorums(int Write, int Read)
 public sealed record SitePlacement(string Region, ImmutableArray<NodeId> Members)
 {
     /// <summary>
-    /// See <see cref="KeyspaceSite.IsAddedLater"/>. A restore sets it for the sites that copy their data from other sites
-    /// instead of the backup.
+    /// See <see cref="KeyspaceSite.IsAddedLater"/>. A restore sets it for the sites that copy their data from other
+    /// sites instead of the backup.
     /// </summary>
     public bool IsAddedLater { get; init; }
 }

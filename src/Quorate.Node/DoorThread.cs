@@ -6,8 +6,8 @@ namespace Quorate.Node;
 /// <summary>
 /// Thread-local state of a thread of a protocol server (a door). To save context switches, such a thread can run the
 /// node's work for its own requests inline: an iteration (a turn) of an idle Raft event loop, and the log's fsync. The
-/// thread claims that work while it submits requests, and runs it afterwards in <see cref="RunClaimedWork"/>. Loop 0, the
-/// system loop, hosts the cluster's metadata and the keyspace <c>default</c>. The other event loops are data loops.
+/// thread claims that work while it submits requests, and runs it afterwards in <see cref="RunClaimedWork"/>. Loop 0,
+/// the system loop, hosts the cluster's metadata and the keyspace <c>default</c>. The other event loops are data loops.
 /// </summary>
 public static class DoorThread
 {
@@ -69,8 +69,8 @@ public static class DoorThread
     /// <summary>
     /// Permanently allows the node to run its work on this thread. While the node's own threads sleep, this thread
     /// processes the requests that it submits, in one turn with one fsync, and replies to them. That saves the
-    /// wake-ups. The work happens in <see cref="RunClaimedWork"/>. The thread must call it after submitting its requests and
-    /// before it waits for anything, because the node makes no progress until then.
+    /// wake-ups. The work happens in <see cref="RunClaimedWork"/>. The thread must call it after submitting its
+    /// requests and before it waits for anything, because the node makes no progress until then.
     /// </summary>
     /// <param name="beforeWait">
     /// Called before a disk read, an fsync or a computation that is expected to be slow, so that another thread can

@@ -268,7 +268,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public bool HasDeclaredLost(NodeId member) => _core.LostMembers.Contains(member);
 
     /// <summary>
-    /// See <see cref="NodeCore.GetRecoveryReport"/>. A connected peer counts as reachable, even if it sends no Raft messages.
+    /// See <see cref="NodeCore.GetRecoveryReport"/>. A connected peer counts as reachable, even if it sends no Raft
+    /// messages.
     /// </summary>
     /// <exception cref="OperationCanceledException">The node stopped first.</exception>
     public async Task<RecoveryReport> GetRecoveryReportAsync() =>

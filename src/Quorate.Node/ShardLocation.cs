@@ -74,8 +74,8 @@ public static class ShardLocation
     }
 
     /// <summary>
-    /// True if <see cref="IsHostedRemotely"/> holds, and this member's current placement map does not assign the shard to
-    /// it.
+    /// True if <see cref="IsHostedRemotely"/> holds, and this member's current placement map does not assign the shard
+    /// to it.
     /// </summary>
     public static bool IsPlacedRemotely(this INodeClient node, ShardId shard) =>
         node.IsHostedRemotely(shard) && !node.IsAssigned(shard);

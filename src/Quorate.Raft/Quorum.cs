@@ -43,8 +43,8 @@ internal static class Quorum
     }
 
     /// <summary>
-    /// Tallies the election of a recovery from quorum loss (<see cref="RaftCore.ForceMembership"/>). It needs the vote of every
-    /// surviving replica, which <paramref name="electorate"/> lists.
+    /// Tallies the election of a recovery from quorum loss (<see cref="RaftCore.ForceMembership"/>). It needs the vote
+    /// of every surviving replica, which <paramref name="electorate"/> lists.
     /// </summary>
     public static VoteResult TallyUnanimous(ImmutableArray<ReplicaId> electorate, Func<ReplicaId, bool?> vote) =>
         electorate.Any(voter => vote(voter) == false) ? VoteResult.Lost

@@ -13,7 +13,8 @@ public sealed partial class RaftCore
     private bool _isPinned;
 
     /// <summary>
-    /// While true, the replica starts no election except through <see cref="ForceMembership"/>. It still votes and follows.
+    /// While true, the replica starts no election except through <see cref="ForceMembership"/>. It still votes and
+    /// follows.
     /// </summary>
     public bool IsCampaignDisabled { get; set; }
 
@@ -84,11 +85,11 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// True if this replica may start an election. It must be a voter, and <see cref="IsCampaignDisabled"/> must be false. A
-    /// received snapshot must be durable, because a crash could lose it. Committed membership changes, and any change
-    /// from <see cref="ForceMembership"/>, must be applied, or the replica would count an outdated quorum. After a restart, it
-    /// must have finished asking the other voters what its disk may have lost (the recall). Its log must also reach the
-    /// most up-to-date position that they reported (the vote floor). See Recall.md.
+    /// True if this replica may start an election. It must be a voter, and <see cref="IsCampaignDisabled"/> must be
+    /// false. A received snapshot must be durable, because a crash could lose it. Committed membership changes, and any
+    /// change from <see cref="ForceMembership"/>, must be applied, or the replica would count an outdated quorum. After
+    /// a restart, it must have finished asking the other voters what its disk may have lost (the recall). Its log must
+    /// also reach the most up-to-date position that they reported (the vote floor). See Recall.md.
     /// </summary>
     private bool MayCampaign =>
         _membership.IsVoter(_id) && _log.Durable >= _log.Compacted.Index && !HasUnappliedMembership &&

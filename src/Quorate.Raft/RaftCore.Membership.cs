@@ -14,7 +14,9 @@ public sealed partial class RaftCore
     private LogIndex _pendingMembership;
     private ForcedChange? _forced; // Set from ForceMembership until its entry is applied or the attempt fails.
 
-    /// <summary>True from <see cref="ForceMembership"/> until its change is applied or the attempt has failed.</summary>
+    /// <summary>
+    /// True from <see cref="ForceMembership"/> until its change is applied or the attempt has failed.
+    /// </summary>
     public bool IsForcing => _forced is not null;
 
     /// <summary>True if the log holds a forced change that is not known to be committed.</summary>

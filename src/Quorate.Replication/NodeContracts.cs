@@ -314,7 +314,8 @@ public abstract class ProposeRequest
     public required ShardId Shard { get; set; }
 
     /// <summary>
-    /// The command. It is not copied, so it must not change until completion, or ever if <see cref="IsStillReferenced"/>.
+    /// The command. It is not copied, so it must not change until completion, or ever if
+    /// <see cref="IsStillReferenced"/>.
     /// </summary>
     public required ReadOnlyMemory<byte> Command { get; set; }
 

@@ -74,8 +74,8 @@ public sealed record ShardMap(ShardId MapShard, KeyspaceList Keyspaces, Placemen
     public bool IsStandby(NodeId node) => Placements?.IsStandby(node) == true;
 
     /// <summary>
-    /// True if the node should have a replica of the shard. <see cref="NodesHosting"/> may not list it until the replica
-    /// has caught up and the leader has reported that.
+    /// True if the node should have a replica of the shard. <see cref="NodesHosting"/> may not list it until the
+    /// replica has caught up and the leader has reported that.
     /// </summary>
     public bool ShouldHost(NodeId node, ShardId shard) => DesiredReplicasOf(shard) is { IsDefault: false } desired && desired.Any(placement => placement.Node == node && placement.Role != ReplicaRole.None);
 

@@ -110,8 +110,8 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
     }
 
     /// <summary>
-    /// Returns the keys that need a final read (<see cref="LoadPlan.QueueFinalReads"/>), and resets the count of final reads.
-    /// The load reads these keys after all faults are healed and at the end of the run, to reveal lost writes.
+    /// Returns the keys that need a final read (<see cref="LoadPlan.QueueFinalReads"/>), and resets the count of final
+    /// reads. The load reads these keys after all faults are healed and at the end of the run, to reveal lost writes.
     /// </summary>
     /// <param name="firstKey">Keys below this number are left out, because the load has deleted them.</param>
     public ImmutableArray<int> BeginFinalReads(int firstKey = 0)

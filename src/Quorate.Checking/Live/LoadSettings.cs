@@ -31,9 +31,9 @@ public sealed record LoadSettings
     public string TargetNode { get; init; } = AnyNode;
 
     /// <summary>
-    /// Returns the target node of a request, or <see cref="AnyNode"/>. Final reads (<see cref="LoadRequest.IsFinalRead"/>)
-    /// go to any node. So do writes if reads are eventually consistent: an isolated target would block the writes, and
-    /// no read could become stale.
+    /// Returns the target node of a request, or <see cref="AnyNode"/>. Final reads
+    /// (<see cref="LoadRequest.IsFinalRead"/>) go to any node. So do writes if reads are eventually consistent: an
+    /// isolated target would block the writes, and no read could become stale.
     /// </summary>
     public string NodeFor(in LoadRequest request) => request.IsFinalRead || (HasEventualReads && request.Kind == LoadKind.Write) ? AnyNode : TargetNode;
 

@@ -173,7 +173,7 @@ internal static class KeyCommand
                 length = await ReadAsync(errors, buffer, ended, cancellation).ConfigureAwait(false);
             }
 
-            // The line is truncated between words, because HideKeys would not recognize and redact half of a key.
+            // The line is truncated between words, because RedactKeys would not recognize and redact half of a key.
             if (line.Length > MaxStderrLength) { line = line[..Math.Max(0, line.LastIndexOf(' ', MaxStderrLength))]; }
             return line.Length == 0 ? "." : $": {line}";
         }

@@ -64,7 +64,9 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
 
     /// <summary>Deletes a part of the reserve if the disk is full. Returns true if the caller should retry.</summary>
     /// <param name="error">The disk's error.</param>
-    /// <param name="releaseCountBefore">The value of <see cref="ReleaseCount"/> before the operation that failed.</param>
+    /// <param name="releaseCountBefore">
+    /// The value of <see cref="ReleaseCount"/> before the operation that failed.
+    /// </param>
     public bool TryRelease(DiskException error, int? releaseCountBefore = null)
     {
         if (error.Fault != DiskFault.Full) { return false; }

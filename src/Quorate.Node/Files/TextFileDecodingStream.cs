@@ -3,8 +3,8 @@ using System.Text;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// The streaming form of <see cref="TextFileDecoder"/>: reads text of any length as UTF-8, as it arrives. It drops a byte
-/// order mark and converts UTF-16 and UTF-32. Other input passes unchanged, even if it is not valid UTF-8.
+/// The streaming form of <see cref="TextFileDecoder"/>: reads text of any length as UTF-8, as it arrives. It drops a
+/// byte order mark and converts UTF-16 and UTF-32. Other input passes unchanged, even if it is not valid UTF-8.
 /// </summary>
 /// <param name="input">The source, which is disposed of with this stream.</param>
 internal sealed class TextFileDecodingStream(Stream input) : Stream

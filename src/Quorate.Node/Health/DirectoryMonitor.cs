@@ -7,8 +7,8 @@ namespace Quorate.Node.Health;
 
 /// <summary>
 /// Stops the node when a file that it needs for a restart is missing. For some immutable files it also detects a
-/// replacement. <see cref="WalSegmentFile"/> checks the segment in use with every sync; this class checks the other files,
-/// also on an idle member.
+/// replacement. <see cref="WalSegmentFile"/> checks the segment in use with every sync; this class checks the other
+/// files, also on an idle member.
 /// </summary>
 /// <param name="root">The data directory.</param>
 /// <param name="core">Lists the files that the replicas need.</param>

@@ -92,8 +92,8 @@ internal sealed class NodeLoop : INodeHost
     public bool Join(int milliseconds) => _thread.Join(milliseconds);
 
     /// <summary>
-    /// Begins a graceful stop. All loops end once they are ready, or when TickCount64 reaches <paramref name="deadline"/>.
-    /// Only the system loop calls it.
+    /// Begins a graceful stop. All loops end once they are ready, or when TickCount64 reaches
+    /// <paramref name="deadline"/>. Only the system loop calls it.
     /// </summary>
     public void BeginStop(long deadline)
     {
@@ -104,7 +104,8 @@ internal sealed class NodeLoop : INodeHost
     public void Post(Action action) => Inbox.Post(new(InboxKind.Action, action));
 
     /// <summary>
-    /// Calls a function in a turn of this loop, with all data loops paused if <paramref name="pausesOtherLoops"/> is true.
+    /// Calls a function in a turn of this loop, with all data loops paused if <paramref name="pausesOtherLoops"/> is
+    /// true.
     /// </summary>
     /// <exception cref="OperationCanceledException">The loop ended before it completed the call.</exception>
     public Task<T> CallAsync<T>(Func<T> function, bool pausesOtherLoops = false)

@@ -4,8 +4,8 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Proposes the state machine's <see cref="IStateMachine.EncodeReachability"/> when this replica becomes the leader, and
-/// whenever a member becomes unreachable. The notice lists the reachable members. A member that was left out must
+/// Proposes the state machine's <see cref="IStateMachine.EncodeReachability"/> when this replica becomes the leader,
+/// and whenever a member becomes unreachable. The notice lists the reachable members. A member that was left out must
 /// announce its own return.
 /// </summary>
 internal sealed class ReachabilityMonitor(ShardLoop loop, Replica replica)

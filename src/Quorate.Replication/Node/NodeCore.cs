@@ -128,8 +128,8 @@ public sealed partial class NodeCore : IDisposable
     public bool IsCampaignBlocked => View.IsCampaignBlocked;
 
     /// <summary>
-    /// True if <see cref="IsCampaignBlocked"/> has lasted beyond <see cref="NodeConfig.StartWaitTicks"/>, because the standby
-    /// region may have taken over. Any thread.
+    /// True if <see cref="IsCampaignBlocked"/> has lasted beyond <see cref="NodeConfig.StartWaitTicks"/>, because the
+    /// standby region may have taken over. Any thread.
     /// </summary>
     public bool AwaitsTakeoverCheck => View.AwaitsTakeoverCheck;
 

@@ -17,10 +17,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     // The tick of the last contact with each member, or else the tick at which it became known.
     private readonly SortedDictionary<NodeId, long> _lastContact = [];
 
-    // The NodeCore.Age until which each shard's leader is not moved again.
+    // The NodeCore.TicksWithSkips until which each shard's leader is not moved again.
     private readonly SortedDictionary<ShardId, long> _cooldownUntil = [];
 
-    // The NodeCore.Age at which each shard's split was last requested.
+    // The NodeCore.TicksWithSkips at which each shard's split was last requested.
     private readonly SortedDictionary<ShardId, long> _splitRequestedAt = [];
     private readonly SplitMonitor _splitMonitor = new(node, config);
     private readonly WriteRates _writeRates = new();

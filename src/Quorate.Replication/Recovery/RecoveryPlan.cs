@@ -13,7 +13,8 @@ public sealed record RecoveryRequest(ImmutableArray<NodeId> DeclaredLost)
     public bool StartsEmpty { get; init; }
 
     /// <summary>
-    /// Whether a takeover by the standby region may proceed despite <see cref="RecoveryPlan.TakeoverRisk"/>. Default: false.
+    /// Whether a takeover by the standby region may proceed despite <see cref="RecoveryPlan.TakeoverRisk"/>. Default:
+    /// false.
     /// </summary>
     public bool AllowsPartial { get; init; }
 }

@@ -103,7 +103,9 @@ internal sealed record MappedShard(ShardId Shard, string Keyspace)
     /// <summary>See <see cref="ShardRole.IsRedundant"/>.</summary>
     public bool IsRedundant { get; init; }
 
-    /// <summary>See <see cref="ShardPlacements.Desired"/>; empty if the placement map does not list the shard.</summary>
+    /// <summary>
+    /// See <see cref="ShardPlacements.Desired"/>; empty if the placement map does not list the shard.
+    /// </summary>
     public ImmutableArray<Placement> Desired { get; init; } = [];
 
     /// <summary>See <see cref="ShardPlacements.DesiredAt"/>.</summary>

@@ -59,7 +59,9 @@ internal sealed partial class Replica
     /// <param name="descriptor">The shard's configuration at its creation.</param>
     /// <param name="self">The replica's id.</param>
     /// <param name="recovered">The replica's records in the node's WAL.</param>
-    /// <param name="incarnation">A unique incarnation id; 0 for a new replica, which has no earlier votes or entries.</param>
+    /// <param name="incarnation">
+    /// A unique incarnation id; 0 for a new replica, which has no earlier votes or entries.
+    /// </param>
     /// <param name="random">Randomizes election timeouts.</param>
     /// <param name="used">The numbers that earlier replicas of the shard have used in this run.</param>
     public Replica(

@@ -13,16 +13,16 @@ namespace Quorate.Replication;
 internal sealed class ReplicaSleep(
     ShardLoop loop, Replica replica, RaftCore raft, ReplicaClock clock, EngineJobs jobs, LogRetention log)
 {
-    // ShardLoop.Now and ShardLoop.Age (the same plus the ticks that a test has skipped) when the replica fell asleep.
-    // Invariant: the shard's clock counts the ticks since then exactly once, when the replica wakes.
+    // ShardLoop.Now and ShardLoop.TicksWithSkips (the same plus the ticks that a test has skipped) when the replica
+    // fell asleep. Invariant: the shard's clock counts the ticks since then exactly once, when the replica wakes.
     private long _sleepStartTick;
     private long _sleepStartAge;
 
     // When the replica fell asleep, or last checked whether it must wake. A member that returns later wakes a leader.
     private long _checkedTick;
 
-    // The ShardLoop.Age at which the replica next tries to release memory. Invariant: it is long.MaxValue only if
-    // everything is flushed and the log was dropped during this sleep.
+    // The ShardLoop.TicksWithSkips at which the replica next tries to release memory. Invariant: it is long.MaxValue
+    // only if everything is flushed and the log was dropped during this sleep.
     private long _nextReleaseAge;
 
     /// <summary>True while the replica gets no ticks.</summary>

@@ -35,8 +35,8 @@ internal sealed class SnapshotTransfers(
     public bool IsIdle => _senders.Count == 0 && _catchUpUntil == 0 && _receiver is null && _received is null;
 
     /// <summary>
-    /// See <see cref="ShardLoop.MaySendSnapshotChunk"/>. The rate limit is ignored once the entries after the snapshot approach
-    /// their memory limit, because dropping them would restart the transfer.
+    /// See <see cref="ShardLoop.MaySendSnapshotChunk"/>. The rate limit is ignored once the entries after the snapshot
+    /// approach their memory limit, because dropping them would restart the transfer.
     /// </summary>
     public bool MaySend(int bytes) =>
         (replica.LogBytes > loop.Config.ShardCatchUpLogBytes / 2 && loop.LogBytes > loop.Config.CatchUpLogBytes / 2)

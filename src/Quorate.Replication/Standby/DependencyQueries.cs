@@ -17,7 +17,9 @@ internal readonly record struct DependencyQuery(ShardId Shard, ShardDependency F
         new(shard, new(Unreachable, Driver: session, Sequence: unchecked((ulong)time)));
 }
 
-/// <summary>The type of a message about a <see cref="DependencyQuery"/>. The numbers are sent between members.</summary>
+/// <summary>
+/// The type of a message about a <see cref="DependencyQuery"/>. The numbers are sent between members.
+/// </summary>
 internal enum QueryMessageType : byte
 {
     Asked = 0,

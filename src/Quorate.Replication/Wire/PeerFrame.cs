@@ -67,8 +67,8 @@ internal enum PeerItem : byte
     Clearance = 15,
 
     /// <summary>
-    /// A <see cref="DependencyQuery"/>, which asks whether another shard has applied an entry or transaction step that a
-    /// local entry depends on, or its answer. It is sent between standby members, once
+    /// A <see cref="DependencyQuery"/>, which asks whether another shard has applied an entry or transaction step that
+    /// a local entry depends on, or its answer. It is sent between standby members, once
     /// <see cref="PlacementTable.DistributesStandby"/> is set. Body: message type u8 | shard varuint | the fact: entry
     /// u64, transaction step u8, driver u64, sequence u64 | in a negative answer, the applied index varuint.
     /// </summary>

@@ -9,7 +9,9 @@ using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Host;
 
-/// <summary>Runs the rounds of a <see cref="SplitBrainDetector"/>, and carries its questions to the peer ports.</summary>
+/// <summary>
+/// Runs the rounds of a <see cref="SplitBrainDetector"/>, and carries its questions to the peer ports.
+/// </summary>
 internal sealed class GivenUpWatch(RealFileSystem files, PeerStreamFactory streams) : IAsyncDisposable
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);

@@ -87,7 +87,9 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
     public SiteQuorums Quorums =>
         new(byte.CreateSaturating(NumberAfter(WriteMark)), byte.CreateSaturating(NumberAfter(ReadMark)));
 
-    /// <summary>The shard's <see cref="HistoryEpoch.MinUnixTimeAt"/>; 0 if it was never restored or recovered.</summary>
+    /// <summary>
+    /// The shard's <see cref="HistoryEpoch.MinUnixTimeAt"/>; 0 if it was never restored or recovered.
+    /// </summary>
     public long EpochReached => NumberAfter(EpochMark);
 
     /// <summary>Id of the keyspace's kind.</summary>

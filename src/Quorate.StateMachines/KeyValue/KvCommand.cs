@@ -211,7 +211,9 @@ public abstract partial record KvCommand
     /// <param name="Slot">The first slot of the new one; 0: the middle of those that the group has.</param>
     public sealed record ShardSplit(ulong Shard, int Slot) : KvCommand;
 
-    /// <summary>Sets <see cref="Keyspace.TargetShardCount"/>. An unsharded keyspace also gets automatic splits.</summary>
+    /// <summary>
+    /// Sets <see cref="Keyspace.TargetShardCount"/>. An unsharded keyspace also gets automatic splits.
+    /// </summary>
     /// <param name="Name">The keyspace.</param>
     /// <param name="Shards">The number of shards. The number that it has, or a lower one, stops its growth.</param>
     public sealed record KeyspaceGrow(string Name, int Shards) : KvCommand;

@@ -5,7 +5,8 @@ namespace Quorate.Storage.Engine;
 /// <summary>
 /// An immutable, reference-counted file of an engine. It is a table or a value file. Once the current
 /// <see cref="TableSet"/> no longer uses it, it is obsolete, and the last release queues it for deletion. It stays open
-/// unless the engine is idle (<see cref="StorageEngine.ReleaseIdleResources"/>), in which case the next reader reopens it.
+/// unless the engine is idle (<see cref="StorageEngine.ReleaseIdleResources"/>), in which case the next reader reopens
+/// it.
 /// </summary>
 internal abstract class EngineFile(IFileSystem files, IFile opened) : RefCounted
 {

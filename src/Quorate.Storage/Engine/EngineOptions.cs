@@ -47,8 +47,8 @@ public sealed record EngineOptions
 
     /// <summary>
     /// The minimum size at which a value is stored in a value file (a blob file) instead of a table, if
-    /// <see cref="IStateMachine.UsesValueFile"/> is true for its key. Default: 256, because a pointer saves little for smaller
-    /// values.
+    /// <see cref="IStateMachine.UsesValueFile"/> is true for its key. Default: 256, because a pointer saves little for
+    /// smaller values.
     /// </summary>
     public int BulkBytes { get; init; } = 256;
 
@@ -128,8 +128,8 @@ public sealed record EngineOptions
 /// </param>
 /// <param name="SortsNewestFirst">See <see cref="IStateMachine.SortsNewestFirst"/>.</param>
 /// <param name="WrittenAt">
-/// See <see cref="IStateMachine.WriteSequenceOf"/>; null if keys do not record when they were written. Any thread may call
-/// it.
+/// See <see cref="IStateMachine.WriteSequenceOf"/>; null if keys do not record when they were written. Any thread may
+/// call it.
 /// </param>
 /// <param name="IsBulk">
 /// See <see cref="IStateMachine.UsesValueFile"/>; null if it is false for all keys. Background jobs call it.

@@ -31,7 +31,8 @@ internal sealed class LogRecovery
     public List<WalSegment> BlankSegments { get; } = [];
 
     /// <summary>
-    /// Files that hold nothing the log needs once the records in <see cref="UnsyncedRecords"/> have been rewritten and synced.
+    /// Files that hold nothing the log needs once the records in <see cref="UnsyncedRecords"/> have been rewritten and
+    /// synced.
     /// </summary>
     public List<WalSegment> ObsoleteSegments { get; } = [];
 

@@ -81,7 +81,9 @@ internal readonly record struct WalRecord(
     public static void WriteChecksum(Span<byte> record) =>
         BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Checksum(record));
 
-    /// <summary>As <see cref="WriteChecksum"/>, and extends its batch's checksum over the record in the same pass.</summary>
+    /// <summary>
+    /// As <see cref="WriteChecksum"/>, and extends its batch's checksum over the record in the same pass.
+    /// </summary>
     public static uint WriteChecksumAndExtendCrc(uint batchCrc, Span<byte> record)
     {
         ReadOnlySpan<byte> body = record[PrefixBytes..];

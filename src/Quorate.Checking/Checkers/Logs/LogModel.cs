@@ -10,7 +10,8 @@ namespace Quorate.Checking.Checkers;
 /// <remarks>
 /// Each value is sent once in a history. Offsets may have gaps, and no record is deleted. An unanswered send may or may
 /// not take effect. A <c>send</c> may name an ordered producer and a sequence number (<c>by</c>, <c>number</c>), and a
-/// transaction (<c>txn</c>; see <see cref="LogTransactions"/>). <see cref="ConsumerGroupRules"/> checks consumer groups.
+/// transaction (<c>txn</c>; see <see cref="LogTransactions"/>). <see cref="ConsumerGroupRules"/> checks consumer
+/// groups.
 /// </remarks>
 internal sealed class LogModel : IModel
 {

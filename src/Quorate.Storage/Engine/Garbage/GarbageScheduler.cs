@@ -155,7 +155,9 @@ internal sealed class GarbageScheduler(EngineOptions options)
         return false;
     }
 
-    /// <summary>Returns the table to purge next, or null. It returns the same one until <see cref="OnPurgeDone"/>.</summary>
+    /// <summary>
+    /// Returns the table to purge next, or null. It returns the same one until <see cref="OnPurgeDone"/>.
+    /// </summary>
     public (TableFile Table, int Level, ImmutableArray<ulong> Evacuated)? NextPurge(TableSet tables)
     {
         if (_step != Step.Purge)

@@ -15,7 +15,9 @@ namespace Quorate.Storage.Engine;
 /// files.
 /// </param>
 /// <param name="number">The new table's number. In level 0 it is greater than those of all existing files.</param>
-/// <param name="reservedNumbers">How many file numbers it may use. All but the first are for further value files.</param>
+/// <param name="reservedNumbers">
+/// How many file numbers it may use. All but the first are for further value files.
+/// </param>
 internal sealed class PurgeJob(
     EngineContext context, ReadView view, TableFile table, int level, ImmutableArray<ulong> collectedFiles,
     ulong number,

@@ -34,8 +34,8 @@ public abstract class EngineCheckpoint : IDisposable
     /// </param>
     /// <remarks>
     /// A shard split calls this once for each half. The halves share the files that have keys of both until compactions
-    /// rewrite them, at the latest after <see cref="StorageEngine.RequestFullCompaction"/>. Keys with the same Bloom filter
-    /// prefix must be in the same half.
+    /// rewrite them, at the latest after <see cref="StorageEngine.RequestFullCompaction"/>. Keys with the same Bloom
+    /// filter prefix must be in the same half.
     /// </remarks>
     /// <exception cref="DiskException">An I/O operation failed. The new directory is unusable.</exception>
     public abstract void LinkTo(string directory, ReadOnlySpan<byte> lower = default, ReadOnlySpan<byte> upper = default, LogPosition? at = null);

@@ -37,7 +37,9 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
 
     /// <summary>Makes an edit durable.</summary>
     /// <param name="edit">The change.</param>
-    /// <param name="snapshot">Returns the whole state, including this change, in case the manifest is rewritten.</param>
+    /// <param name="snapshot">
+    /// Returns the whole state, including this change, in case the manifest is rewritten.
+    /// </param>
     public void Append(ManifestEdit edit, Func<ManifestEdit> snapshot)
     {
         if (_mustRewrite || (_end >= rewriteAtBytes && _end >= 2 * _initialSize))

@@ -2,9 +2,9 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Caches a 128-bit value (a note) for each key range, until that range is written. Backups store the hash of each
-/// range here through <see cref="Core.IReadView.CacheRangeDigests"/>, to avoid reading unchanged ranges again. Flushes record
-/// the last write to each range, and readers search the memtables for later ones, so the write path does no extra work.
-/// Thread-safe.
+/// range here through <see cref="Core.IReadView.CacheRangeDigests"/>, to avoid reading unchanged ranges again. Flushes
+/// record the last write to each range, and readers search the memtables for later ones, so the write path does no
+/// extra work. Thread-safe.
 /// </summary>
 internal sealed class RangeNotes
 {
