@@ -1,7 +1,8 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Collects the first violation of each rule, with a diagram. Later violations usually follow from the first.
+/// Collects the first violation of each rule, with a diagram. Later violations of a rule are dropped, because they are
+/// usually consequences of the first violation.
 /// </summary>
 /// <param name="history">Supplies the faults for the diagram.</param>
 /// <param name="options">Supplies the width of the diagram.</param>
@@ -12,7 +13,7 @@ internal sealed class Findings(History history, CheckOptions options)
     /// <summary>The violations, in the order in which they were found.</summary>
     public IReadOnlyList<Violation> Violations => _violations;
 
-    /// <summary>Records a violation, unless the rule already has one.</summary>
+    /// <summary>Records a violation, unless a violation of the same rule is already recorded.</summary>
     /// <param name="rule">The rule's short name.</param>
     /// <param name="message">What was observed and why it is illegal.</param>
     /// <param name="operations">The operations that show the violation, with their labels.</param>

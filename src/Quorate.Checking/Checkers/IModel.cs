@@ -1,6 +1,6 @@
 namespace Quorate.Checking.Checkers;
 
-/// <summary>The isolation level to check, from the strongest to the weakest.</summary>
+/// <summary>The isolation level to check. The levels are listed from the strongest to the weakest.</summary>
 public enum ConsistencyLevel
 {
     /// <summary>Transactions appear to run one at a time, in an order that respects real time.</summary>
@@ -26,8 +26,8 @@ public sealed record CheckOptions
     public int Width { get; init; } = 110;
 
     /// <summary>
-    /// The maximum number of states that the search may visit for one key before the verdict is undecided. Default: 2
-    /// million, about 20 seconds.
+    /// The maximum number of states that the linearizability search may visit for one key. If the search reaches this
+    /// limit, the verdict is undecided. Default: 2 million states, which take about 20 seconds.
     /// </summary>
     public int MaxStates { get; init; } = 2_000_000;
 

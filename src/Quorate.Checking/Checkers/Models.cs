@@ -20,6 +20,6 @@ public static class Models
         new UserModel(),
     ];
 
-    /// <summary>The model of this name; null if there is none.</summary>
+    /// <summary>Returns the model with the given name, or null if there is no such model.</summary>
     public static IModel? Find(string name) => All.FirstOrDefault(model => model.Name == name);
 }

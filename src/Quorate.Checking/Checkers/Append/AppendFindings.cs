@@ -1,8 +1,8 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Collects the violations in a history of transactions. It reports the first violation of each rule in full, and
-/// counts the others.
+/// Collects the violations in a history of transactions. It reports the first violation of each rule in full, and only
+/// counts the later violations.
 /// </summary>
 internal sealed class AppendFindings
 {

@@ -3,12 +3,12 @@ namespace Quorate.Checking.Checkers;
 /// <summary>
 /// Checks a history of transactions with the list-append model of Elle (Kingsbury and Alvaro, 2020). Each <c>txn</c>
 /// has steps that append a value to a list or read a whole list. The checker infers the dependencies between
-/// transactions from the reads, and reports cycles among them. The check is exact for serializability: a history passes
-/// if and only if some order of the committed transactions explains every response.
+/// transactions from the reads, and reports cycles of dependencies. The check is exact for serializability: a history
+/// passes if and only if some order of the committed transactions explains every response.
 /// </summary>
 internal sealed class AppendModel : IModel
 {
-    // The classes of dependency cycles, named as in Adya's thesis (1999), from the most severe to the least. If
+    // The classes of dependency cycles, named as in Adya's thesis (1999), from the most severe to the least severe. If
     // IsAdjacentForbidden is true, only cycles without two adjacent anti-dependencies count.
     private static readonly (string Name, Dependency Kinds, bool IsAdjacentForbidden, string Meaning)[] CycleClasses =
     [
@@ -49,8 +49,8 @@ internal sealed class AppendModel : IModel
         _ => "snapshot-isolation",
     };
 
-    // Searches from the most severe anomaly to the least, by adding edge types. A transaction that is in a reported
-    // cycle is not reported again.
+    // Searches for the most severe class of cycle first, and then allows more edge types for each less severe class. A
+    // cycle is not reported if it shares a transaction with a cycle that was already reported.
     private static void FindCycles(DependencyGraph graph, ConsistencyLevel level, AppendFindings findings)
     {
         bool isStrict = level == ConsistencyLevel.StrictSerializable;

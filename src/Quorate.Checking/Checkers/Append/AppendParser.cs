@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Parses the transactions of a list-append history, whose steps append a value to a list or read a whole list. It also
-/// reports reads that contradict an earlier step of the same transaction.
+/// Parses the transactions of a list-append history. Each step of a transaction appends a value to a list or reads a
+/// whole list. The parser also reports reads that contradict an earlier step of the same transaction.
 /// </summary>
 internal sealed class AppendParser
 {
@@ -102,7 +102,7 @@ internal sealed class AppendParser
     {
         string[] observed = value.ValueKind switch
         {
-            JsonValueKind.Null => [], // A list without any append yet.
+            JsonValueKind.Null => [], // Null represents an empty list.
             JsonValueKind.Array =>
                 [.. value.EnumerateArray().Select(v => Values.CanonicalText(v) ?? throw InvalidSteps(line))],
             _ => throw InvalidSteps(line),
@@ -130,8 +130,8 @@ internal sealed class AppendParser
     }
 
     /// <summary>
-    /// What one transaction has seen of one list: the values of other transactions, from its first read, and its own
-    /// appends.
+    /// One transaction's view of one list: the values that other transactions appended, as the transaction's first read
+    /// returned them, and the transaction's own appends.
     /// </summary>
     private sealed class ListView
     {

@@ -1,14 +1,14 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Finds cycles that use only the given edge types. It can be restricted to cycles without two adjacent
-/// anti-dependencies, which are the ones that snapshot isolation forbids (Cerone and Gotsman, "Analysing snapshot
+/// Finds cycles that use only the given edge types. The search can be restricted to cycles without two adjacent
+/// anti-dependencies. Snapshot isolation forbids exactly those cycles (Cerone and Gotsman, "Analysing snapshot
 /// isolation", 2016).
 /// </summary>
 /// <remarks>
-/// A search state is a node plus a flag that says whether an anti-dependency led to it. In the restricted search, a
-/// flagged state has no outgoing anti-dependency. Cycles of states are then exactly the wanted cycles, and Tarjan's
-/// algorithm finds them in linear time.
+/// A search state is a node plus a flag that is set if the search reached the node through an anti-dependency. In the
+/// restricted search, a flagged state has no outgoing anti-dependency. A cycle of states therefore never has two
+/// adjacent anti-dependencies. Tarjan's algorithm finds the strongly connected components of the states in linear time.
 /// </remarks>
 internal sealed class CycleSearch
 {
@@ -27,7 +27,7 @@ internal sealed class CycleSearch
         _componentOf = new int[graph.NodeCount * 2];
     }
 
-    /// <summary>Returns the edges of one short cycle from each strongly connected component.</summary>
+    /// <summary>Returns the edges of one short cycle from each strongly connected component that has a cycle.</summary>
     public IEnumerable<DependencyEdge[]> FindCycles()
     {
         foreach (int[] component in FindComponents())
@@ -43,7 +43,8 @@ internal sealed class CycleSearch
         }
     }
 
-    // Even in a large component, a few start nodes yield a readable cycle if they are near the anomaly.
+    // The maximum number of start nodes that the search for a short cycle tries in one component. Even in a large
+    // component, a few start nodes yield a short cycle if they are near the anomaly.
     private const int MaxStartNodes = 8;
 
     // Returns how far back in time the outgoing edges of a state point within its component, measured by request times.
@@ -137,8 +138,8 @@ internal sealed class CycleSearch
         return cyclicComponents;
     }
 
-    // A breadth-first search within the component. The graph's auxiliary nodes, which are not transactions, add no
-    // length, so the length is the number of transactions.
+    // Runs a breadth-first search within the component of the start state. The length of a cycle is its number of
+    // transactions. The graph's auxiliary nodes are not counted.
     private DependencyEdge[] ShortestCycleFrom(int start)
     {
         var predecessors = new Dictionary<int, (int State, DependencyEdge Edge)>();

@@ -18,8 +18,8 @@ internal static class CycleText
             if (graph.IsTransaction(edge.From)) { first = edge; }
             if (!graph.IsTransaction(edge.To)) { continue; }
 
-            // A dependency may be a path through auxiliary nodes (see DependencyGraph). Its first edge then has the
-            // dependency's type, and its last edge has the append.
+            // A dependency may be a path through auxiliary nodes (see DependencyGraph). The first edge of such a path
+            // has the dependency's type, and the last edge identifies the append that causes the dependency.
             text.AppendLine(CultureInfo.InvariantCulture, $"  {DescribeTransaction(graph, first.From)} comes before {DescribeTransaction(graph, edge.To)}: {DescribeDependency(first.Kind, edge.Append)}");
         }
 

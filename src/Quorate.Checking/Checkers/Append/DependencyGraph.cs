@@ -31,15 +31,16 @@ internal readonly record struct DependencyEdge(int From, int To, Dependency Kind
 
 /// <summary>
 /// The dependency graph of the committed transactions. Auxiliary nodes, numbered after the transactions, keep the
-/// number of edges linear. A chain of them, one per completion time, represents real-time order. Each list may have one
-/// more. It stands for the anti-dependencies from all transactions that read the list's longest observed version to all
-/// appends that no read observed.
+/// number of edges linear. A chain of auxiliary nodes, one per completion time, represents real-time order. Each list
+/// may also have one auxiliary node. That node represents the anti-dependencies from all transactions that read the
+/// list's longest observed version to all appends that no read observed.
 /// </summary>
 internal sealed class DependencyGraph
 {
     private readonly List<DependencyEdge> _edges = [];
 
-    // The adjacency lists: the edges are sorted by source node, and this is the index of each node's first edge.
+    // The adjacency lists: the edges are sorted by source node, and this array holds the index of each node's first
+    // edge.
     private int[] _firstEdgeIndex = [];
     private DependencyEdge[] _edgesBySource = [];
 
@@ -97,9 +98,10 @@ internal sealed class DependencyGraph
             }
             else if (unseenWriters.Contains(read.Txn))
             {
-                // The transaction read the whole order and then appended, so its append is the next version. Two such
-                // transactions are a lost update, which is already reported, so a few edges suffice. The auxiliary node
-                // is not used, because it would create a cycle from the transaction to itself.
+                // The transaction read the longest observed version of the list and then appended, so its append is the
+                // next version. Two such transactions form a lost update. VersionOrders has already reported that
+                // anomaly, so a limited number of edges suffices. The auxiliary node is not used, because it would
+                // create a cycle from the transaction to itself.
                 foreach (ListAppend unseen in list.UnobservedAppends.Where(a => a.Txn != read.Txn).Take(isLostUpdate ? MaxDirectEdges : int.MaxValue))
                 {
                     Add(read.Txn, unseen.Txn, isLostUpdate ? Dependency.Anti : Dependency.Write, unseen);
@@ -118,7 +120,8 @@ internal sealed class DependencyGraph
         }
     }
 
-    // The maximum number of anti-dependencies from one read in a lost update, which keeps the number of edges linear.
+    // The maximum number of anti-dependencies from one read in a lost update. The limit keeps the number of edges
+    // linear.
     private const int MaxDirectEdges = 64;
 
     private void Add(Transaction from, Transaction to, Dependency kind, ListAppend append)
@@ -126,8 +129,8 @@ internal sealed class DependencyGraph
         if (from != to) { _edges.Add(new(from.Node, to.Node, kind, append)); }
     }
 
-    // Each transaction points to its completion time in a chain, and the chain points to the transactions that begin
-    // later.
+    // Builds a chain of auxiliary nodes, one per completion, in time order. Each completed transaction has an edge to
+    // its node in the chain. Each transaction has an edge from the node of the last completion before its request.
     private void AddRealTimeEdges()
     {
         Transaction[] byCompletion = [.. Transactions.Where(t => !t.Source.IsUnknown).OrderBy(t => t.Source.Returned)];

@@ -30,10 +30,14 @@ internal sealed class AppendList
     /// <summary>All values that any read returned.</summary>
     public HashSet<string> ObservedValues { get; } = [];
 
-    /// <summary>The version order, as the longest read shows it. Empty if the reads are inconsistent.</summary>
+    /// <summary>
+    /// The version order, which is the order of the values in the longest read. Empty if the reads are inconsistent.
+    /// </summary>
     public ListAppend[] VersionOrder { get; set; } = [];
 
-    /// <summary>The committed appends that no read observed. They follow all of <see cref="VersionOrder"/>.</summary>
+    /// <summary>
+    /// The committed appends that no read observed. They are ordered after all appends in <see cref="VersionOrder"/>.
+    /// </summary>
     public List<ListAppend> UnobservedAppends { get; } = [];
 }
 
@@ -44,13 +48,15 @@ internal sealed class Transaction
 
     public HistoryOperation Source { get; }
 
-    /// <summary>Its node in the dependency graph, or -1 unless it is known to have committed.</summary>
+    /// <summary>
+    /// The transaction's node in the dependency graph, or -1 if the transaction is not known to have committed.
+    /// </summary>
     public int Node { get; set; } = -1;
 
     public List<ListAppend> Appends { get; } = [];
 
     public List<ListRead> Reads { get; } = [];
 
-    /// <summary>Its steps and their results: "append x 1, r y [2 3]".</summary>
+    /// <summary>The transaction's steps and their results, such as "append x 1, r y [2 3]".</summary>
     public string Label => AppendParser.LabelOf(Source);
 }

@@ -2,7 +2,7 @@ namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Infers the order of appends from the reads. A list contains its whole history, so its longest read gives the version
-/// order, and every other read must be a prefix of that one (Kingsbury and Alvaro, "Elle", 2020).
+/// order, and every other read must be a prefix of the longest read (Kingsbury and Alvaro, "Elle", 2020).
 /// </summary>
 internal static class VersionOrders
 {
@@ -11,8 +11,8 @@ internal static class VersionOrders
     /// names G1a and G1b are from Adya's thesis (1999).
     /// </summary>
     /// <returns>
-    /// The transactions known to have committed: the acknowledged ones, and those of unknown outcome whose appends were
-    /// observed.
+    /// The transactions known to have committed: the acknowledged transactions, and the transactions of unknown outcome
+    /// whose appends were observed.
     /// </returns>
     public static List<Transaction> Infer(AppendParser parser, AppendFindings findings)
     {

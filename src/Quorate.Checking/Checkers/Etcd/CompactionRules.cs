@@ -1,13 +1,13 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
-/// Checks etcd's compaction guarantees in a client history. Once a compaction is acknowledged, later linearizable reads
-/// below its revision, and later compactions at or below it, must be rejected. So must the compaction of a future
-/// revision.
+/// Checks etcd's compaction guarantees in a client history. Once a compaction at revision R is acknowledged, the store
+/// must reject later linearizable reads below R, and later compactions at or below R. The store must also reject a
+/// compaction at a future revision.
 /// </summary>
 internal static class CompactionRules
 {
-    /// <summary>Checks all compactions and all historical reads.</summary>
+    /// <summary>Checks all compactions and all linearizable reads of past revisions.</summary>
     public static void Check(EtcdOperation[] operations, Findings findings)
     {
         EtcdOperation[] compactions = [.. operations.Where(o => o is { Request: EtcdRequest.Compact, Response: not null }).OrderBy(o => o.Returned)];

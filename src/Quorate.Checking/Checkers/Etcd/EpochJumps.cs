@@ -5,7 +5,10 @@ namespace Quorate.Checking.Checkers.Etcd;
 /// new epoch, whose revisions continue from the current Unix time in microseconds. Without renumbering, the revisions
 /// that this jump skips would look like lost writes.
 /// </summary>
-/// <param name="jumps">The last revision before each jump and the first one after it, oldest first.</param>
+/// <param name="jumps">
+/// The last revision before each jump and the first revision after the jump, ordered from the oldest jump to the
+/// newest.
+/// </param>
 internal sealed class EpochJumps((long Last, long First)[] jumps)
 {
     // Only a revision that is derived from a Unix time in microseconds is this large.
@@ -14,8 +17,9 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
     private const int MaxNumberings = 256;
 
     /// <summary>
-    /// Returns the possible numberings, up to a limit. There can be several, because writes that got no response may
-    /// have created unobserved revisions before a jump.
+    /// Returns the operations once for each possible numbering, up to <see cref="MaxNumberings"/> times. Several
+    /// numberings can be possible, because writes that got no response may have created unobserved revisions before a
+    /// jump.
     /// </summary>
     public static IEnumerable<EtcdOperation[]> CandidateNumberings(EtcdOperation[] operations)
     {
@@ -30,7 +34,8 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
         {
             if (after < MinEpochRevision || after - before < MinJump) { continue; }
 
-            // The first revision of an epoch is a multiple of 1,000, but no client need have observed it.
+            // The first revision of an epoch is a multiple of 1,000, but it is possible that no client observed that
+            // revision.
             long first = after - (after % 1000);
             choices = choices.SelectMany(
                 _ => Enumerable.Range(0, unknownWrites + 1),
@@ -55,8 +60,8 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
     private static IEnumerable<long> ModRevisionsOf(IEnumerable<EtcdKv?> kvs) =>
         kvs.OfType<EtcdKv>().Select(static kv => kv.Mod);
 
-    // Compactions at skipped revisions may be renumbered to the same revision, which would look like compacting it
-    // twice. Such duplicates are dropped.
+    // Compactions at skipped revisions may be renumbered to the same revision, which would look like two compactions at
+    // one revision. This method drops such duplicates.
     private EtcdOperation[] Renumber(EtcdOperation[] operations)
     {
         HashSet<long> compacted =
@@ -77,11 +82,11 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
 
     private bool IsSkipped(long revision) => jumps.Any(jump => revision > jump.Last && revision < jump.First);
 
-    // Returns the new number of a revision. A skipped revision maps to the last one before its jump.
+    // Returns the new number of a revision. A skipped revision maps to the last revision before the jump.
     private long RenumberFloor(long revision) =>
         revision - jumps.Sum(jump => Math.Max(0, Math.Min(revision, jump.First - 1) - jump.Last));
 
-    // Returns the new number of a revision. A skipped revision maps to the first one after its jump.
+    // Returns the new number of a revision. A skipped revision maps to the first revision after the jump.
     private long RenumberCeiling(long revision) => RenumberFloor(revision) + (IsSkipped(revision) ? 1 : 0);
 
     private EtcdRequest Renumber(EtcdRequest request) => request switch
@@ -96,7 +101,8 @@ internal sealed class EpochJumps((long Last, long First)[] jumps)
         _ => request,
     };
 
-    // No key has a skipped revision, so an equality test against one becomes a test against -1.
+    // No key has a skipped revision, so an equality test against a skipped revision becomes a test against -1, which
+    // matches no key either.
     private EtcdRequest.Compare Renumber(EtcdRequest.Compare compare) => compare.Target is not ("mod" or "create")
         ? compare
         : compare with

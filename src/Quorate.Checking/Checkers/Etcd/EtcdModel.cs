@@ -10,12 +10,14 @@ namespace Quorate.Checking.Checkers;
 /// The store starts empty at revision 1, and only the recorded clients change it. Each lease may expire once. Keys are
 /// ordered by UTF-16 code unit, which matches etcd's byte order below U+D800.
 ///
-/// The model is sound: it never rejects a history that etcd's guarantees allow. It is complete if all writes were
-/// answered, which means that their outcome is known. The effect of an unanswered write is inferred from any response
-/// that shows it. If none does, every possible response is accepted.
+/// The model is sound: it never rejects a history that etcd's guarantees allow. The model is complete (it detects every
+/// violation) if the outcome of every write is known. The effect of a write of unknown outcome is inferred from any
+/// response that shows the effect. If no response shows it, the model accepts every response that the write could
+/// explain.
 ///
-/// The cost is O(n log n) plus the keys that ranges cover, plus all changes for each watch of a range. DESIGN.md in
-/// this folder lists the fields of each operation.
+/// Checking n operations takes O(n log n) time. In addition, each range request costs time linear in the number of keys
+/// that it covers, and each watch of a key range costs time linear in the total number of changes. DESIGN.md in this
+/// folder lists the fields of each operation.
 /// </remarks>
 internal sealed class EtcdModel : IModel
 {
@@ -74,8 +76,9 @@ internal sealed class EtcdModel : IModel
         };
     }
 
-    // A missing revision is one that no acknowledged write created. An unanswered write that was not matched to one may
-    // have created any unmatched missing revision, unless a client had seen that revision before the write was sent.
+    // A missing revision (a gap) is a revision that no acknowledged write created. A write of unknown outcome that has
+    // no assigned revision may have created any unassigned gap, unless a client had seen that revision before the write
+    // was sent.
     private static void MarkPossibleWrites(
         StoreTable table, UnknownWrite[] unknownWrites, RevisionOrder order, Observations observations)
     {

@@ -12,7 +12,7 @@ internal sealed record EtcdOperation(HistoryOperation Source, EtcdRequest Reques
     /// <summary>The time of the response, or <see cref="long.MaxValue"/> if the outcome is unknown.</summary>
     public long Returned => Source.Returned;
 
-    /// <summary>The revision in the response, or 0 if there is none.</summary>
+    /// <summary>The revision in the response, or 0 if there is no response or the response has no revision.</summary>
     public long Revision => Response?.Revision ?? 0;
 
     /// <summary>True if the operation changed the store, and thus created the revision in its response.</summary>

@@ -3,7 +3,7 @@ namespace Quorate.Checking.Checkers.Etcd;
 /// <summary>Parses etcd operations from a history. DESIGN.md lists their fields.</summary>
 internal static class EtcdReader
 {
-    // The model has no rules for these fields, and would misjudge a request that uses one.
+    // The model has no rules for these fields, and would misjudge a request that uses any of them.
     private static readonly string[] UnsupportedFields =
     [
         "ignore_value", "ignore_lease", "sort_order", "sort_target", "fragment",

@@ -3,7 +3,7 @@ namespace Quorate.Checking.Checkers.Etcd;
 /// <summary>A client's request. The fields and their defaults are etcd's.</summary>
 internal abstract record EtcdRequest
 {
-    /// <summary>True for a put, a delete, or a transaction that has one in either branch.</summary>
+    /// <summary>True for a put, a delete, or a transaction that has a put or a delete in either branch.</summary>
     public virtual bool MayWrite => false;
 
     /// <summary>Sets a key.</summary>
@@ -14,7 +14,7 @@ internal abstract record EtcdRequest
         public override string ToString() => $"put {Key} = {Value}";
     }
 
-    /// <summary>Deletes keys. It creates a revision only if a key existed.</summary>
+    /// <summary>Deletes keys. A delete creates a revision only if at least one of the keys existed.</summary>
     public sealed record Delete(KeySpan Span, bool PrevKv) : EtcdRequest
     {
         public override bool MayWrite => true;
@@ -35,7 +35,8 @@ internal abstract record EtcdRequest
         public override bool MayWrite => Success.Any(o => o.MayWrite) || Failure.Any(o => o.MayWrite);
 
         /// <summary>
-        /// True if a member may serve it from local state, because all its operations are serializable ranges.
+        /// True if a member may serve the transaction from local state, because all of the transaction's operations are
+        /// serializable ranges.
         /// </summary>
         public bool IsSerializable => Success.Concat(Failure).All(o => o is Range { Serializable: true });
 
@@ -50,7 +51,7 @@ internal abstract record EtcdRequest
     }
 
     /// <summary>
-    /// Opens a watch. If <paramref name="StartRevision"/> is 0, it starts after the revision in the response.
+    /// Opens a watch. If <paramref name="StartRevision"/> is 0, the watch starts after the revision in the response.
     /// </summary>
     public sealed record Watch(KeySpan Span, long StartRevision, bool NoPut, bool NoDelete, bool PrevKv) : EtcdRequest
     {
@@ -66,10 +67,10 @@ internal abstract record EtcdRequest
 
     /// <summary>A condition of a transaction, which every key in the span must satisfy.</summary>
     /// <param name="Span">The keys.</param>
-    /// <param name="Target">version, create, mod, value or lease.</param>
-    /// <param name="Result">"=", "!=", "&gt;" or "&lt;".</param>
-    /// <param name="Number">The operand, unless values are compared.</param>
-    /// <param name="Value">The operand if values are compared.</param>
+    /// <param name="Target">The field to compare: version, create, mod, value or lease.</param>
+    /// <param name="Result">The operator: "=", "!=", "&gt;" or "&lt;".</param>
+    /// <param name="Number">The operand for every target except "value".</param>
+    /// <param name="Value">The operand for the target "value".</param>
     public sealed record Compare(KeySpan Span, string Target, string Result, long Number, string Value)
     {
         /// <summary>Applies the operator to the result of comparing a key's field with the operand.</summary>

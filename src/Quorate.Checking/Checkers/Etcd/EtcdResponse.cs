@@ -2,8 +2,9 @@ namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>The store's response to a client.</summary>
 /// <param name="Revision">
-/// The header's revision: the one that the operation created, or else the current one. It may be 0 within a
-/// transaction.
+/// The revision in the response header. It is the revision that the operation created, or the store's current revision
+/// if the operation changed nothing. It may be 0 in a response that is nested in a transaction, and in a watch
+/// response.
 /// </param>
 internal abstract record EtcdResponse(long Revision)
 {
@@ -18,7 +19,9 @@ internal abstract record EtcdResponse(long Revision)
         public override string ToString() => $"revision {Revision}";
     }
 
-    /// <summary>The response to a delete. <paramref name="PrevKvs"/> is null unless requested.</summary>
+    /// <summary>
+    /// The response to a delete. <paramref name="PrevKvs"/> is null if the history records no previous versions.
+    /// </summary>
     public sealed record Delete(long Revision, long Deleted, EtcdKv[]? PrevKvs) : EtcdResponse(Revision)
     {
         public override bool HasChanges => Deleted > 0;
@@ -35,7 +38,9 @@ internal abstract record EtcdResponse(long Revision)
         public override string ToString() => $"[{EtcdKv.FormatList(Kvs)}] at revision {Revision}";
     }
 
-    /// <summary>The response to a transaction, with one part for each operation of the branch taken.</summary>
+    /// <summary>
+    /// The response to a transaction, with one nested response for each operation of the executed branch.
+    /// </summary>
     public sealed record Txn(long Revision, bool Succeeded, EtcdResponse[] Responses) : EtcdResponse(Revision)
     {
         public override bool HasChanges => Responses.Any(p => p.HasChanges);
@@ -49,7 +54,7 @@ internal abstract record EtcdResponse(long Revision)
         public override string ToString() => $"revision {Revision}";
     }
 
-    /// <summary>Confirms a watch. The revision is 0 if it was not recorded.</summary>
+    /// <summary>Confirms that a watch was created. The revision is 0 if it was not recorded.</summary>
     public sealed record Watch(long Revision) : EtcdResponse(Revision)
     {
         public override string ToString() => $"revision {Revision}";
@@ -66,9 +71,11 @@ internal abstract record EtcdResponse(long Revision)
 
 /// <summary>A version of a key as a client saw it.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Value">The value, or null for a keys-only request.</param>
-/// <param name="Create">Revision of the put that created the key.</param>
-/// <param name="Mod">Revision of the last put.</param>
+/// <param name="Value">
+/// The value, or null if it is unknown, as in the response to a keys-only request or in a delete event.
+/// </param>
+/// <param name="Create">The revision of the put that created the key.</param>
+/// <param name="Mod">The revision of the last put. In a delete event, the revision of the deletion.</param>
 /// <param name="Version">The number of puts since the key was created.</param>
 /// <param name="Lease">The lease, 0 for none, or -1 if it was not recorded.</param>
 internal sealed record EtcdKv(string Key, string? Value, long Create, long Mod, long Version, long Lease)

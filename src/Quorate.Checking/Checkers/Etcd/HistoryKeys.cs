@@ -3,7 +3,7 @@ namespace Quorate.Checking.Checkers.Etcd;
 /// <summary>Collects all keys of a history, so that a key range maps to a range of array indexes.</summary>
 internal static class HistoryKeys
 {
-    /// <summary>Returns the distinct keys, sorted by code unit.</summary>
+    /// <summary>Returns the distinct keys, sorted by UTF-16 code unit.</summary>
     public static string[] Collect(EtcdOperation[] operations)
     {
         var keys = new HashSet<string>();

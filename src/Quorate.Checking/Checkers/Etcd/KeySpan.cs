@@ -2,7 +2,9 @@ namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>A single key, or the range [<paramref name="Key"/>, <paramref name="End"/>).</summary>
 /// <param name="Key">The single key, or the start of the range.</param>
-/// <param name="End">Null for a single key. "\0" for a range without an upper bound.</param>
+/// <param name="End">
+/// The exclusive end of the range. It is null for a single key, and "\0" for a range without an upper bound.
+/// </param>
 internal readonly record struct KeySpan(string Key, string? End)
 {
     private const string Unbounded = "\0";
@@ -19,7 +21,7 @@ internal readonly record struct KeySpan(string Key, string? End)
     };
 
     /// <summary>Returns the index range [From, To) of the keys that are in the span.</summary>
-    /// <param name="keys">Sorted by code unit, without duplicates.</param>
+    /// <param name="keys">The keys to search, sorted by UTF-16 code unit, without duplicates.</param>
     public (int From, int To) IndexRangeIn(string[] keys)
     {
         int from = LowerBound(keys, Key);

@@ -12,14 +12,17 @@ internal sealed class KeyVersion
     /// <summary>False if the key does not exist.</summary>
     public required bool IsPresent { get; init; }
 
-    /// <summary>The operation that produced this state. Null for the initial state, or if it is unknown.</summary>
+    /// <summary>
+    /// The operation that produced this state. Null for the initial state, or if the operation is unknown.
+    /// </summary>
     public EtcdOperation? Writer { get; init; }
 
     /// <summary>The value, or null if unknown.</summary>
     public string? Value { get; private set; }
 
     /// <summary>
-    /// The create revision, or 0 if unknown because a write of unknown outcome may have come earlier.
+    /// The create revision, or 0 if it is unknown because an earlier write of unknown outcome may have created or
+    /// deleted the key.
     /// </summary>
     public long CreateRevision { get; private set; }
 
@@ -35,7 +38,7 @@ internal sealed class KeyVersion
     /// <summary>Creates the state after a put.</summary>
     /// <param name="revision">The revision.</param>
     /// <param name="value">The value, if it is known.</param>
-    /// <param name="lease">The lease, or -1.</param>
+    /// <param name="lease">The lease, or -1 if it is unknown.</param>
     /// <param name="before">The key's previous state, or null if unknown.</param>
     /// <param name="writer">The operation, if it is known.</param>
     public static KeyVersion Put(
@@ -51,7 +54,8 @@ internal sealed class KeyVersion
     };
 
     /// <summary>
-    /// Compares an observed version with this one. If they agree, it fills in the unknown fields from the observation.
+    /// Compares an observed version with this version. If the two agree, fills in this version's unknown fields from
+    /// the observed version.
     /// </summary>
     /// <returns>A description of the difference, or null if there is none.</returns>
     public string? MergeObservation(EtcdKv observed)

@@ -1,10 +1,11 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
-/// An observed effect on one key of a missing revision, which is a revision that no acknowledged write created.
+/// The observed effect that a missing revision had on one key. A missing revision (a gap) is a revision that no
+/// acknowledged write created.
 /// </summary>
 /// <param name="Kv">The version, or null if the key was deleted.</param>
-/// <param name="Observer">The operation that observed it.</param>
+/// <param name="Observer">The operation that observed the effect.</param>
 /// <param name="IsPutAndDelete">True if the revision both set and deleted the key, in an unknown order.</param>
 internal sealed record Observation(EtcdKv? Kv, EtcdOperation Observer, bool IsPutAndDelete = false);
 
@@ -29,10 +30,10 @@ internal sealed class Observations
         }
     }
 
-    /// <summary>The keys that a missing revision is known to have changed, in order.</summary>
+    /// <summary>The keys that a missing revision is known to have changed, in key order.</summary>
     public IReadOnlyDictionary<string, Observation> EffectsAt(long gap) => _byRevision[gap];
 
-    /// <summary>Returns the write assigned to a missing revision, or null if none could be identified.</summary>
+    /// <summary>Returns the write assigned to a missing revision, or null if no write could be identified.</summary>
     public UnknownWrite? WriterOf(long gap) => _writers.GetValueOrDefault(gap);
 
     /// <summary>
@@ -54,7 +55,8 @@ internal sealed class Observations
             candidates.Add(gap, possible);
         }
 
-        // Each write creates at most one revision, so assigning it may leave another revision with a single candidate.
+        // Each write creates at most one revision, so assigning a write to one revision may leave another revision with
+        // a single candidate write.
         while (true)
         {
             long[] certain = [.. candidates.Where(c => c.Value.Count == 1).Select(c => c.Key)];

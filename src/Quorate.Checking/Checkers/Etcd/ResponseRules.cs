@@ -133,7 +133,7 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
     }
 
     /// <summary>
-    /// Reports that the observed effects of a transaction that got no response belong to the wrong branch.
+    /// Reports that a transaction of unknown outcome executed the wrong branch, according to its observed effects.
     /// </summary>
     public void ReportWrongBranch(EtcdOperation op, long revision, bool holds, EtcdOperation observer) => findings.Add(
         "wrong branch",
@@ -142,7 +142,7 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
         op,
         observer);
 
-    // Compares the returned keys with the keys of the span. Returns false if it reported a violation. Otherwise
+    // Compares the returned keys with the keys of the span. Returns false after reporting a violation. Otherwise
     // [keyIndex, end) are the table indexes that were not examined because the limit was reached.
     private bool CheckKeys(EtcdOperation op, KeySpan span, EtcdKv[] kvs, long limit, long revision, out int keyIndex, out int end)
     {
@@ -224,7 +224,8 @@ internal sealed class ResponseRules(StoreTable table, Findings findings)
         table[key].Writer,
         op);
 
-    // Adds the keys of an index range that certainly exist to min, and those that may exist to max.
+    // Counts the keys in an index range. Adds the number of keys that certainly exist to min, and the number of keys
+    // that may exist to max.
     private void AddCountBounds(int from, int to, ref long min, ref long max)
     {
         for (int key = from; key < to; key++)

@@ -2,14 +2,14 @@ namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
 /// Checks the order of revisions. Each write must have its own revision, and revisions must agree with real time. A
-/// missing revision (a gap) is one that no acknowledged write created. It is legal only if an unanswered write, whose
-/// outcome is unknown, may have created it.
+/// missing revision (a gap) is a revision that no acknowledged write created. A gap is legal only if a write of unknown
+/// outcome may have created it.
 /// </summary>
 /// <remarks>
-/// A revision existed by the time a client observed it. Its deadline is therefore the time of the first response with
-/// that revision or a higher one. An unanswered write can have created a missing revision only if it was sent by that
-/// deadline. Deadlines never decrease as revisions increase, so counting both in order decides whether each missing
-/// revision can have its own write.
+/// The deadline of a revision is the latest time at which the revision can have been created. That is the time of the
+/// first response with an equal or higher revision. A write of unknown outcome can have created a gap only if the write
+/// was sent by the gap's deadline. Deadlines never decrease as revisions increase, so one pass over the gaps suffices:
+/// for the nth gap, at least n writes of unknown outcome must have been sent by its deadline.
 /// </remarks>
 internal sealed class RevisionOrder
 {
@@ -19,7 +19,7 @@ internal sealed class RevisionOrder
     private readonly Findings _findings;
     private readonly EtcdOperation[] _byRevision;
 
-    // For each index of _byRevision: the operation at that index or a later one that returned first.
+    // Element i is the operation with the earliest response time in _byRevision[i..].
     private readonly EtcdOperation[] _firstObserver;
 
     /// <param name="operations">All operations of the history.</param>
@@ -50,7 +50,7 @@ internal sealed class RevisionOrder
 
     /// <summary>
     /// Returns the time at which a client first observed this revision or a higher one, or <see cref="long.MaxValue"/>
-    /// if none did.
+    /// if no client did.
     /// </summary>
     public long Deadline(long revision) => FirstObserver(revision)?.Returned ?? long.MaxValue;
 
@@ -112,8 +112,8 @@ internal sealed class RevisionOrder
         }
     }
 
-    // A response must have at least the highest revision that any client observed before the request. A write must have
-    // a higher one.
+    // The revision of a linearizable response must be at least the highest revision that any client observed before the
+    // request. An operation that changed the store must have a strictly higher revision.
     private void CheckRealTime()
     {
         EtcdOperation[] byReturn = [.. _byRevision.OrderBy(o => o.Returned)];

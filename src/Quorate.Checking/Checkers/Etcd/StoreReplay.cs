@@ -2,7 +2,8 @@ namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
 /// Replays all writes in revision order, and checks every response against the store at its revision. A missing
-/// revision (a gap) is one that no acknowledged write created. Its effects are inferred from what clients observed.
+/// revision (a gap) is a revision that no acknowledged write created. The effects of a gap are inferred from what
+/// clients observed.
 /// </summary>
 internal sealed class StoreReplay
 {
@@ -11,8 +12,8 @@ internal sealed class StoreReplay
     private readonly StoreTable _table;
     private readonly ResponseRules _rules;
 
-    // The reads and the requests that changed nothing, which wait until the replay reaches their revision. They are
-    // ordered by revision, then by request time.
+    // The reads, and the other requests that changed nothing. Each is checked when the replay reaches its revision. The
+    // queue is ordered by revision, then by request time.
     private readonly PriorityQueue<(EtcdOperation By, EtcdRequest Request, EtcdResponse Response), (long, long)> _reads = new();
 
     /// <param name="order">The writes and the missing revisions, already validated.</param>
@@ -54,7 +55,8 @@ internal sealed class StoreReplay
             _reads.Enqueue((operation, operation.Request, response), (operation.Revision, operation.Invoked));
         }
 
-        // A historical read in a transaction cannot see the revision that the transaction creates.
+        // A read of a past revision (a historical read) in a transaction cannot see the revision that the transaction
+        // creates.
         EnqueueHistorical(operation, operation.Request, response, operation.CreatedRevision ? operation.Revision - 1 : operation.Revision);
     }
 

@@ -1,10 +1,10 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>A change of one key, which a watch must deliver.</summary>
-/// <param name="Revision">Its revision.</param>
+/// <param name="Revision">The revision of the change.</param>
 /// <param name="Key">The key.</param>
 /// <param name="IsPut">True for a put, false for a deletion.</param>
-/// <param name="IsCertain">False if it may not have happened.</param>
+/// <param name="IsCertain">True if the change certainly happened, false if it only may have happened.</param>
 /// <param name="After">The key's state after the change.</param>
 /// <param name="Before">The key's state at the previous revision, or null if unknown.</param>
 internal sealed record Change(long Revision, string Key, bool IsPut, bool IsCertain, KeyVersion After, KeyVersion? Before);
@@ -18,11 +18,12 @@ internal sealed class StoreTable
 {
     private readonly KeyVersion[] _versions;
 
-    // For each key: the last revision that may have set or deleted it without being observed.
+    // For each key: the last revision that may have set or deleted the key without any client observing the change.
     private readonly long[] _mayBePutAt;
     private readonly long[] _mayBeDeletedAt;
 
-    // For each key: the first gap at which a write of unknown outcome and revision may have set or deleted it.
+    // For each key: the first gap at which the key may have been set or deleted by a write of unknown outcome that has
+    // no assigned revision.
     private readonly long[] _putGapsFrom;
     private readonly long[] _deleteGapsFrom;
 
@@ -30,7 +31,7 @@ internal sealed class StoreTable
     private readonly List<Change> _changes = [];
     private long _lastUnassignedGap; // The last replayed gap that is not assigned to any write.
 
-    /// <param name="keys">All keys of the history, sorted by code unit.</param>
+    /// <param name="keys">All keys of the history, sorted by UTF-16 code unit.</param>
     public StoreTable(string[] keys)
     {
         Keys = keys;
@@ -69,7 +70,7 @@ internal sealed class StoreTable
     public bool MayBeDeleted(int key) =>
         MayHaveChangedInGap(key, _deleteGapsFrom) || _mayBeDeletedAt[key] > _versions[key].ModRevision;
 
-    /// <summary>True if this revision or a later one may have set the key without that being observed.</summary>
+    /// <summary>True if an unobserved put may have set the key at the given revision or at a later revision.</summary>
     public bool MayBePutSince(int key, long revision) => _mayBePutAt[key] >= revision;
 
     /// <summary>Returns the key's state, or null if it is uncertain.</summary>
@@ -121,7 +122,8 @@ internal sealed class StoreTable
 
     private bool MayHaveChangedInGap(int key, long[] gapsFrom) => _lastUnassignedGap > _versions[key].ModRevision && _lastUnassignedGap >= gapsFrom[key];
 
-    // If a transaction changes a key twice, a watch still reports the state before the transaction as the previous one.
+    // If a transaction changes a key twice, a watch still reports the state before the transaction as the previous
+    // version.
     private KeyVersion? StateBeforeRevision(int key, long revision, KeyVersion? before) =>
         _versions[key].ModRevision == revision ? _changes.FindLast(c => c.Revision == revision && c.Key == Keys[key])?.Before : before;
 

@@ -1,28 +1,28 @@
 namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>
-/// A change that may or may not have happened, and at most once: a write that got no response, or the expiry of a
-/// lease.
+/// A write of unknown outcome, which took effect either once or not at all. It is a request that got no response, or
+/// the expiry of a lease.
 /// </summary>
-/// <param name="invoked">The earliest time at which it can have happened.</param>
+/// <param name="invoked">The earliest time at which the write can have taken effect.</param>
 internal abstract class UnknownWrite(long invoked)
 {
-    /// <summary>The earliest time at which it can have happened.</summary>
+    /// <summary>The earliest time at which the write can have taken effect.</summary>
     public long Invoked { get; } = invoked;
 
-    /// <summary>The revision that it created, if that could be inferred from responses; otherwise 0.</summary>
+    /// <summary>The revision that the write created, or 0 if it could not be inferred from responses.</summary>
     public long Revision { get; set; }
 
-    /// <summary>True if it may set the key to the value. A null value matches any value.</summary>
+    /// <summary>True if the write may set the key to the value. A null value matches any value.</summary>
     public abstract bool MayPut(string key, string? value);
 
-    /// <summary>True if it may delete the key.</summary>
+    /// <summary>True if the write may delete the key.</summary>
     public abstract bool MayDelete(string key);
 
-    /// <summary>The keys and values that it may set.</summary>
+    /// <summary>The keys and values that the write may set.</summary>
     public abstract IEnumerable<(string Key, string Value)> Puts();
 
-    /// <summary>The keys that it may delete.</summary>
+    /// <summary>The keys that the write may delete.</summary>
     public abstract IEnumerable<KeySpan> Deletes();
 
     /// <summary>A put, delete or transaction that was not answered.</summary>
@@ -86,7 +86,9 @@ internal static class Effects
         _ => [],
     };
 
-    /// <summary>All changes of unknown outcome that a history may hold.</summary>
+    /// <summary>
+    /// Returns a history's writes of unknown outcome, including one possible expiry for each lease that a put uses.
+    /// </summary>
     public static UnknownWrite[] FindUnknownWrites(EtcdOperation[] operations)
     {
         var leases = new SortedDictionary<long, UnknownWrite.LeaseExpiry>();

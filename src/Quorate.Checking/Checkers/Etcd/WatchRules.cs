@@ -2,11 +2,11 @@ namespace Quorate.Checking.Checkers.Etcd;
 
 /// <summary>Checks each watch's events against the changes that the replay found.</summary>
 /// <remarks>
-/// The rules are etcd's watch guarantees, plus two checks of event contents. Filter: only the requested keys and event
-/// types. Ordered: revisions increase. Unique: no event repeats. Atomic: one response holds all events of a revision.
-/// Resumable: the first event is the first change since the start revision. Reliable: no event is skipped.
-/// Bookmarkable: a progress notification follows all events up to its revision. isCreate and prevKV: an event describes
-/// its key correctly, after and before the change.
+/// The rules are etcd's watch guarantees, plus checks of event contents. Filter: a watch delivers only the requested
+/// keys and event types. Ordered: revisions increase. Unique: no event repeats. Atomic: one response holds all events
+/// of a revision. Resumable: the first event is the first change since the start revision. Reliable: no event is
+/// skipped. Bookmarkable: a progress notification follows all events up to its revision. isCreate: an event has version
+/// 1 exactly if it created the key. prevKV: an event reports the key's previous version correctly.
 /// </remarks>
 internal sealed class WatchRules
 {
@@ -65,14 +65,15 @@ internal sealed class WatchRules
     // `changes` are the changes that the watch must deliver, in revision order.
     private sealed class WatchStream(EtcdOperation openOperation, EtcdRequest.Watch request, Change[] changes, long compacted, Findings findings)
     {
-        // In order of arrival: progress notifications, with their revision in Notice, and the events of one revision
-        // each, with 0 in Notice.
+        // The items that the watch received, in order of arrival. An item is either a progress notification, which has
+        // its revision in the second field and no events, or a group of events of one revision, which has 0 in the
+        // second field.
         private readonly List<(EtcdOperation By, long Notice, EtcdEvent[] Events)> _received = [];
         private int _nextChange;
         private long _lastRevision;
 
-        // The first revision to deliver. It is 0 while unknown: the watch starts at the current revision, which was not
-        // recorded.
+        // The first revision to deliver. It is 0 (unknown) if the request named no start revision and the history does
+        // not record the revision at which the watch was created. The first response then determines the value.
         private long _startRevision = request.StartRevision > 0
             ? request.StartRevision
             : openOperation.Revision > 0 ? openOperation.Revision + 1 : 0;
@@ -92,8 +93,8 @@ internal sealed class WatchRules
         }
 
         /// <summary>
-        /// Checks the stream's own consistency first, and then its completeness. Otherwise a reordered event would be
-        /// reported as missing.
+        /// First checks the order, uniqueness and filtering of the received events, and then checks that no change is
+        /// missing. In the opposite order, a reordered event would be reported as missing.
         /// </summary>
         public void Check()
         {

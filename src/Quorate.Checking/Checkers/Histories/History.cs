@@ -4,7 +4,8 @@ using System.Text.Json.Nodes;
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// The requests and responses of all clients in one run, and the injected faults, timed by one clock. Not thread-safe.
+/// The requests and responses of all clients in one test run, and the injected faults. All timestamps come from one
+/// clock. Not thread-safe.
 /// </summary>
 public sealed class History
 {
@@ -16,7 +17,8 @@ public sealed class History
     public string? Model { get; set; }
 
     /// <summary>
-    /// The header's metadata about the run, such as its seed and version. Undefined if there is none.
+    /// The header's metadata about the test run, such as the seed and the version. The element's kind is
+    /// <see cref="JsonValueKind.Undefined"/> if the header has no metadata.
     /// </summary>
     public JsonElement Metadata { get; set; }
 
@@ -41,7 +43,9 @@ public sealed class History
     }
 
     /// <summary>Records a client's request.</summary>
-    /// <param name="process">The client. It must have no open operation, and none with an unknown outcome.</param>
+    /// <param name="process">
+    /// The client. It must have no operation in flight, and no earlier operation of unknown outcome.
+    /// </param>
     /// <param name="function">The operation's name.</param>
     /// <param name="time">The time in microseconds.</param>
     /// <param name="key">The target object, if any.</param>

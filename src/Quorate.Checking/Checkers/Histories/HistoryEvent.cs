@@ -17,7 +17,8 @@ public enum HistoryEventType
     Fail,
 
     /// <summary>
-    /// The outcome is unknown: the operation may have taken effect, or still may. For a fault, its start or end.
+    /// The outcome is unknown: the operation may have taken effect, or may take effect later. This type also marks the
+    /// start or the end of a fault.
     /// </summary>
     Info,
 }
@@ -33,7 +34,7 @@ public sealed class HistoryEvent
 
     private HistoryEvent(JsonElement json) => Json = json;
 
-    /// <summary>The client, 0 or more; -1 if this is a fault.</summary>
+    /// <summary>The client's non-negative process number, or -1 if the event is a fault.</summary>
     public int Process { get; private init; }
 
     /// <summary>The type of the event.</summary>
@@ -48,7 +49,10 @@ public sealed class HistoryEvent
     /// <summary>The target object, if any. A numeric key is converted to text.</summary>
     public string? Key { get; private init; }
 
-    /// <summary>The argument or result. Undefined if the line has no "value".</summary>
+    /// <summary>
+    /// The argument or result. The element's kind is <see cref="JsonValueKind.Undefined"/> if the line has no "value"
+    /// field.
+    /// </summary>
     public JsonElement Value { get; private init; }
 
     /// <summary>False if the operation ran and its comparison failed.</summary>
@@ -57,7 +61,7 @@ public sealed class HistoryEvent
     /// <summary>The time in microseconds. All events of a history use the same clock.</summary>
     public long Time { get; private init; }
 
-    /// <summary>The line number in the file, from 1, or 0 for an event created in memory.</summary>
+    /// <summary>The line number in the file (1-based), or 0 for an event created in memory.</summary>
     public int Line { get; private init; }
 
     /// <summary>The whole line, for model-specific fields.</summary>
@@ -70,9 +74,9 @@ public sealed class HistoryEvent
     /// <param name="process">The client, or -1 for a fault.</param>
     /// <param name="type">The type of the event.</param>
     /// <param name="function">The operation's name.</param>
-    /// <param name="time">Microseconds, at most <see cref="MaxTime"/>.</param>
+    /// <param name="time">The time in microseconds, at most <see cref="MaxTime"/>.</param>
     /// <param name="key">The target object, if any.</param>
-    /// <param name="value">Argument or result, if any.</param>
+    /// <param name="value">The argument or result, if any.</param>
     /// <param name="applied">False if a comparison failed.</param>
     /// <param name="extraFields">Model-specific fields.</param>
     public static HistoryEvent Create(
@@ -114,7 +118,7 @@ public sealed class HistoryEvent
     }
 
     /// <summary>Parses the fields that all events have.</summary>
-    /// <param name="json">The line; must be an object.</param>
+    /// <param name="json">The line, which must be a JSON object.</param>
     /// <param name="line">The line number, for error messages.</param>
     /// <exception cref="HistoryException">A field is missing, of the wrong type or out of range.</exception>
     public static HistoryEvent Parse(JsonElement json, int line)
@@ -160,7 +164,10 @@ public sealed class HistoryEvent
         };
     }
 
-    /// <summary>Returns a model-specific field, which is Undefined if the line lacks it.</summary>
+    /// <summary>
+    /// Returns a model-specific field. The element's kind is <see cref="JsonValueKind.Undefined"/> if the line has no
+    /// such field.
+    /// </summary>
     public JsonElement GetField(string name) => GetField(Json, name);
 
     /// <inheritdoc/>

@@ -17,7 +17,9 @@ public enum HistoryOutcome
 public sealed class HistoryOperation
 {
     /// <summary>Creates an operation that has not completed.</summary>
-    /// <param name="index">Its position among the history's operations, in the file order of their requests.</param>
+    /// <param name="index">
+    /// The operation's index in the history, where operations are in the file order of their requests.
+    /// </param>
     /// <param name="invoke">The request event.</param>
     public HistoryOperation(int index, HistoryEvent invoke)
     {
@@ -25,18 +27,19 @@ public sealed class HistoryOperation
         Invoke = invoke;
     }
 
-    /// <summary>Its position among the history's operations.</summary>
+    /// <summary>The operation's index in <see cref="History.Operations"/>.</summary>
     public int Index { get; }
 
     /// <summary>The request event.</summary>
     public HistoryEvent Invoke { get; }
 
     /// <summary>
-    /// The completion event. Null if there is none, which means the same as <see cref="HistoryEventType.Info"/>.
+    /// The completion event. It is null if the history has no completion. The outcome is then unknown, as with
+    /// <see cref="HistoryEventType.Info"/>.
     /// </summary>
     public HistoryEvent? Completion { get; internal set; }
 
-    /// <summary>How it ended.</summary>
+    /// <summary>The operation's outcome.</summary>
     public HistoryOutcome Outcome => Completion?.Type switch
     {
         HistoryEventType.Ok => HistoryOutcome.Ok,

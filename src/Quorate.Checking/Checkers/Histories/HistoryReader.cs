@@ -10,15 +10,17 @@ namespace Quorate.Checking.Checkers;
 public static class HistoryReader
 {
     /// <summary>
-    /// The maximum length of a line: 16 MiB, far above any real operation. Without it, a file without line breaks would
-    /// exhaust memory.
+    /// The maximum length of a line: 16 MiB, far above any real operation. Without this limit, a file without line
+    /// breaks would exhaust memory.
     /// </summary>
     public const int MaxLineBytes = 16 * 1024 * 1024;
 
     /// <summary>The maximum number of lines: 50 million, which is about what fits in 32 GiB of memory.</summary>
     public const int MaxLines = 50_000_000;
 
-    /// <summary>The version of the format that this reads and writes.</summary>
+    /// <summary>
+    /// The version of the history format that this class reads and <see cref="HistoryWriter"/> writes.
+    /// </summary>
     public const int Version = 1;
 
     private static readonly JsonDocumentOptions StrictOptions = new() { AllowDuplicateProperties = false };
@@ -65,8 +67,8 @@ public static class HistoryReader
             : throw new HistoryException(number, $"a line must be a JSON object, and this is {Excerpt(line.Span)}.");
     }
 
-    // The parser accepts invalid Unicode (a lone surrogate, bad UTF-8), and throws only when the string is read. Read
-    // all strings now.
+    // The parser accepts invalid Unicode (a lone surrogate, bad UTF-8), and throws only when the string is read. This
+    // method reads all strings immediately, so that the error is reported with its line number.
     private static void ValidateStrings(JsonElement json)
     {
         switch (json.ValueKind)
@@ -107,7 +109,7 @@ public static class HistoryReader
         if (json.TryGetProperty("about"u8, out JsonElement about)) { history.Metadata = about; }
     }
 
-    // Each line is valid until the enumerator advances.
+    // The memory of each returned line is valid only until the enumerator advances.
     private static IEnumerable<ReadOnlyMemory<byte>> ReadLines(Stream stream)
     {
         byte[] buffer = new byte[64 * 1024];

@@ -13,7 +13,7 @@ public sealed class HistoryWriter : IDisposable
     private readonly Lock _lock = new();
 
     /// <summary>Writes the header line.</summary>
-    /// <param name="stream">The destination, which is closed with the writer.</param>
+    /// <param name="stream">The destination, which is closed when the writer is disposed.</param>
     /// <param name="model">The model that should check the history, if any.</param>
     /// <param name="metadata">Metadata about the run, such as its seed, version and faults.</param>
     public HistoryWriter(Stream stream, string? model = null, JsonObject? metadata = null)
@@ -33,7 +33,7 @@ public sealed class HistoryWriter : IDisposable
         EndLine();
     }
 
-    /// <summary>Writes a whole history.</summary>
+    /// <summary>Writes a whole history, and then closes the stream.</summary>
     public static void Write(Stream stream, History history, string? model, JsonObject? metadata = null)
     {
         using var writer = new HistoryWriter(stream, model, metadata);

@@ -6,7 +6,7 @@ namespace Quorate.Checking.Checkers;
 /// Typed access to the fields of an event or a nested object, for models that need more than a key and a value.
 /// </summary>
 /// <param name="line">The line number for error messages, or 0.</param>
-/// <param name="json">An object.</param>
+/// <param name="json">A JSON object.</param>
 internal readonly struct JsonFields(int line, JsonElement json)
 {
     private readonly JsonElement _json = json;
@@ -22,10 +22,12 @@ internal readonly struct JsonFields(int line, JsonElement json)
             ? property.GetString()!
             : throw Error($"\"{name}\" must be a text");
 
-    /// <summary>Reads an integer of at least -1.</summary>
+    /// <summary>Reads an integer that is greater than or equal to -1.</summary>
     /// <param name="name">The field.</param>
     /// <param name="defaultValue">The default value, or null if the field is required.</param>
-    /// <exception cref="HistoryException">The field is not such an integer.</exception>
+    /// <exception cref="HistoryException">
+    /// A required field is missing, or the field is not an integer in that range.
+    /// </exception>
     public long GetInt64(string name, long? defaultValue = null)
     {
         if (defaultValue is { } value && !Has(name)) { return value; }

@@ -1,8 +1,9 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Pairs each request event of a history with its completion event. A process is one logical client, as in Jepsen. It
-/// has at most one operation in flight, and may send no request after an unknown outcome.
+/// Pairs each request event of a history with its completion event. A process is one logical client, as in Jepsen. A
+/// process has at most one operation in flight, and must not send another request after an operation of unknown
+/// outcome.
 /// </summary>
 internal sealed class OperationPairing
 {
@@ -11,7 +12,7 @@ internal sealed class OperationPairing
     /// <summary>Consumes a client's next event.</summary>
     /// <param name="next">The event.</param>
     /// <param name="index">The index for a new operation.</param>
-    /// <returns>The new operation, or null if the event completes one.</returns>
+    /// <returns>The new operation, or null if the event completes an existing operation.</returns>
     /// <exception cref="HistoryException">The event is inconsistent with the earlier events of its process.</exception>
     public HistoryOperation? Add(HistoryEvent next, int index)
     {
@@ -73,7 +74,7 @@ internal sealed class OperationPairing
     {
         public HistoryOperation? InFlight { get; set; }
 
-        /// <summary>True after an unknown outcome, when the process number may not be used again.</summary>
+        /// <summary>True after an operation of unknown outcome. The process number must not be used again.</summary>
         public bool IsRetired { get; set; }
 
         public long LastEventTime { get; set; }

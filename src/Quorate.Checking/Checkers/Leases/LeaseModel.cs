@@ -2,15 +2,16 @@ namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// The model of leases with attached keys. An operation's key names a lease, which belongs to one sequential client.
-/// <c>grant</c> has the minimum lifetime in microseconds as <c>least</c>. <c>attach</c> returns the number of keys that
-/// it attached in one transaction. <c>renew</c> returns 0 if the lease is gone. <c>look</c> returns the number of its
-/// keys that exist. <c>revoke</c> ends the lease.
+/// <c>grant</c> creates the lease, and its field <c>least</c> is the minimum lifetime in microseconds. <c>attach</c>
+/// returns the number of keys that it attached in one transaction. <c>renew</c> returns 0 if the lease no longer
+/// exists. <c>look</c> returns how many of the lease's keys exist. <c>revoke</c> ends the lease.
 /// </summary>
 /// <remarks>
 /// Unless it is revoked, a lease and all its keys must live for the minimum lifetime after the <em>request</em> of the
-/// last acknowledged grant or renewal. The keys vanish together. A lease that has expired, or whose revocation was
-/// acknowledged, never returns. A lease whose unanswered grant has not been observed counts as not yet created. The
-/// model sets no upper bound on the lifetime, because that depends on leader changes, which a history does not record.
+/// last acknowledged grant or renewal. The keys are deleted atomically. A lease that has expired, or whose revocation
+/// was acknowledged, never reappears. If the outcome of a grant is unknown, the lease counts as not yet created until a
+/// response shows that it exists. The model sets no upper bound on the lifetime, because the actual lifetime depends on
+/// leader changes, which a history does not record.
 /// </remarks>
 internal sealed class LeaseModel : IModel
 {
@@ -133,13 +134,14 @@ internal sealed class LeaseModel : IModel
         /// <summary>The grant or renewal that determines <see cref="MinExpiry"/>.</summary>
         public HistoryOperation? LastRenewal { get; private set; }
 
-        /// <summary>The last operation that revoked the lease or found it gone, or null.</summary>
+        /// <summary>The last operation that revoked the lease or observed that it no longer exists, or null.</summary>
         public HistoryOperation? EndWitness { get; set; }
 
         public bool MayBeRevoked { get; set; }
 
         /// <summary>
-        /// True once a response has shown that the lease exists. Only then does its absence mean that it ended.
+        /// True once a response has shown that the lease exists. Only then does the absence of the lease mean that the
+        /// lease expired or was revoked.
         /// </summary>
         public bool HasExisted { get; set; }
 

@@ -3,16 +3,17 @@ using System.Globalization;
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// The model of locks with fencing tokens. An operation's key names a lock. <c>acquire</c> has an optional ttl in
-/// microseconds, and may return a token. <c>release</c> frees the lock. <c>use</c> presents a token to the guarded
-/// resource, which accepts it (ok) or rejects it (fail).
+/// The model of locks with fencing tokens. An operation's key names a lock. <c>acquire</c> has an optional time to live
+/// (<c>ttl</c>) in microseconds, and may return a token. <c>release</c> frees the lock. <c>use</c> presents a token to
+/// the guarded resource, which accepts it (ok) or rejects it (fail).
 /// </summary>
 /// <remarks>
-/// A client certainly holds a lock from the acquire response until its release request, but no longer than ttl after
-/// the acquire <em>request</em>, because the server may count from then. Two certain holds must not overlap. Tokens are
-/// unique and increase in real time. The resource never accepts a token below one that it has accepted. An unanswered
-/// acquire proves nothing, and even an unanswered or failed release ends the certain hold. A holder may acquire its
-/// lock again.
+/// A client certainly holds a lock from the acquire response until its release request, but no longer than <c>ttl</c>
+/// after the acquire <em>request</em>, because the server may start the timer at that moment. This interval is called a
+/// certain hold. The certain holds of different clients must not overlap. Tokens are unique and increase in real time.
+/// The resource never accepts a token that is lower than a previously accepted token. An acquire of unknown outcome
+/// starts no certain hold. Every release request ends the certain hold, even if the release fails or its outcome is
+/// unknown. Locks are reentrant: a holder may acquire its lock again.
 /// </remarks>
 internal sealed class LockModel : IModel
 {
@@ -83,7 +84,8 @@ internal sealed class LockModel : IModel
         return [.. holds.Where(h => h.From < h.Until).OrderBy(h => h.From)];
     }
 
-    // In order of start time, compares each hold with the earlier hold of another client that ends last.
+    // Visits the holds in order of start time. Compares each hold with the latest-ending hold among the earlier holds
+    // of other clients.
     private static void CheckHolders(string key, List<Hold> holds, Findings findings)
     {
         Hold? latest = null;
@@ -138,8 +140,8 @@ internal sealed class LockModel : IModel
         "old token accepted",
         (earlier, later) => $"What the lock {key} guards accepted token {earlier}, and later token {later}, whose holder had lost the lock by then.");
 
-    // An operation that starts after another has completed must have a higher token, or at least an equal one if not
-    // strict.
+    // An operation that starts after another has completed must have a higher token. If isStrict is false, an equal
+    // token is also allowed.
     private static void CheckIncreasing(
         (HistoryOperation Operation, long Token)[] tokens, bool isStrict, Findings findings, string rule, Func<long, long, string> message)
     {

@@ -7,9 +7,10 @@ namespace Quorate.Checking.Checkers;
 /// <param name="Operation">The operation.</param>
 /// <param name="Generation">The generation of the group.</param>
 /// <param name="MemberId">The member's id.</param>
-/// <param name="Offset">The committed offset that the member fetched, where it starts to read.</param>
+/// <param name="Offset">The committed offset that the member fetched. The member starts reading at this offset.</param>
 /// <param name="FetchedAt">
-/// The time at which it requested that offset. The response need not reflect a commit that completed later.
+/// The time at which the member requested the committed offset. The response need not reflect a commit that completed
+/// later.
 /// </param>
 internal sealed record LogAssignment(
     HistoryOperation Operation, long Generation, string MemberId, long Offset, long FetchedAt);
@@ -20,13 +21,16 @@ internal sealed record LogAssignment(
 /// <param name="Operation">The operation.</param>
 /// <param name="Generation">The last generation that the member knew.</param>
 /// <param name="Offset">The next offset to be read.</param>
-/// <param name="MemberId">The member, if each member has its own generation, as in KIP-848; otherwise null.</param>
+/// <param name="MemberId">
+/// The member's id if each member has its own generation, as in Kafka's KIP-848 protocol; otherwise null.
+/// </param>
 internal sealed record LogCommit(HistoryOperation Operation, long Generation, long Offset, string? MemberId);
 
 /// <summary>
-/// Checks the single consumer group of a history. A partition has one owner per generation, which starts at the
-/// committed offset. The group skips no record that no member received. In a consume-transform-produce workload, each
-/// output record names its input in the field <c>of</c>, and each consumed record must have exactly one output.
+/// Checks the single consumer group of a history. A partition has one owner per generation, and the owner starts
+/// reading at the committed offset. Every record below the group's committed offset must have been delivered to some
+/// member. In a consume-transform-produce workload, each output record names its input in the field <c>of</c>, and each
+/// consumed record must have exactly one output.
 /// </summary>
 internal sealed class ConsumerGroupRules(IReadOnlyCollection<LogPartition> partitions, Findings findings)
 {
@@ -61,7 +65,8 @@ internal sealed class ConsumerGroupRules(IReadOnlyCollection<LogPartition> parti
     }
 
     // Once any member has entered a generation, commits from earlier generations must be rejected. If each member has
-    // its own generation, only the partition's next owner fences a member.
+    // its own generation, a member's commits for a partition must be rejected only after that partition has been
+    // assigned to another member.
     private void CheckGenerations(LogPartition partition)
     {
         foreach (LogCommit commit in partition.Commits.Where(static commit => commit.Operation.Outcome == HistoryOutcome.Ok))
@@ -81,8 +86,8 @@ internal sealed class ConsumerGroupRules(IReadOnlyCollection<LogPartition> parti
     }
 
     // A member must start at an offset that was committed, and not before the last acknowledged commit that precedes
-    // its assignment. The exception is a commit of unknown outcome, which may take effect late and lower the offset. It
-    // cannot do so after another member's commit in a later generation.
+    // its assignment. The exception is a commit of unknown outcome, which may take effect late and lower the offset.
+    // Such a commit cannot take effect after another member's commit in a later generation.
     private void CheckStartOffset(LogPartition partition, LogAssignment assignment)
     {
         LogCommit? last = partition.Commits

@@ -8,10 +8,10 @@ namespace Quorate.Checking.Checkers;
 /// value pairs. <c>drain</c> returns the whole partition.
 /// </summary>
 /// <remarks>
-/// Each value is sent once in a history. Offsets may have gaps, and no record is deleted. An unanswered send may or may
-/// not take effect. A <c>send</c> may name an ordered producer and a sequence number (<c>by</c>, <c>number</c>), and a
-/// transaction (<c>txn</c>; see <see cref="LogTransactions"/>). <see cref="ConsumerGroupRules"/> checks consumer
-/// groups.
+/// Each value is sent once in a history. Offsets may have gaps, and no record is deleted. A send of unknown outcome may
+/// or may not take effect. A <c>send</c> may name its producer and the producer's sequence number (<c>by</c>,
+/// <c>number</c>), and a transaction (<c>txn</c>; see <see cref="LogTransactions"/>). <see cref="ConsumerGroupRules"/>
+/// checks consumer groups.
 /// </remarks>
 internal sealed class LogModel : IModel
 {
@@ -49,7 +49,7 @@ internal sealed class LogModel : IModel
 
 /// <summary>
 /// Collects and checks the operations on one partition. A record is known to exist once its send is acknowledged or a
-/// read returns it. The tuple field <c>By</c> is that operation, the record's witness.
+/// read returns it. That send or read is called the record's witness, and is stored with the record.
 /// </summary>
 internal sealed class LogPartition(string name, Findings findings)
 {
@@ -68,10 +68,10 @@ internal sealed class LogPartition(string name, Findings findings)
     /// <summary>The offsets that polls returned.</summary>
     public HashSet<long> PolledOffsets => [.. _reads.Where(static read => read.Operation.Function == "poll").SelectMany(static read => read.Records.Select(static record => record.Offset))];
 
-    /// <summary>The assignments of this partition to group members.</summary>
+    /// <summary>The assignments of this partition to consumer group members.</summary>
     public List<LogAssignment> Assignments { get; } = [];
 
-    /// <summary>The group's offset commits.</summary>
+    /// <summary>The consumer group's offset commits.</summary>
     public List<LogCommit> Commits { get; } = [];
 
     /// <summary>All sends, by value.</summary>
@@ -82,7 +82,8 @@ internal sealed class LogPartition(string name, Findings findings)
         _reads.Where(static read => read.Operation.Function == "drain").Select(static read => (read.Operation, read.Records.Select(static record => record.Value).ToHashSet()));
 
     /// <summary>
-    /// Returns, for each value, the first operation that confirmed it: its acknowledged send, or a read.
+    /// Returns, for each value, the first operation to complete that proved that the record exists: the acknowledged
+    /// send, or a read.
     /// </summary>
     public Dictionary<string, HistoryOperation> FirstConfirmations()
     {
@@ -222,7 +223,7 @@ internal sealed class LogPartition(string name, Findings findings)
         }
     }
 
-    // A producer's numbered records must appear in that order, even after retries.
+    // A producer's records must appear in the order of their sequence numbers, even after retries.
     private void CheckProducers()
     {
         var last = new Dictionary<string, (long Number, string Value)>();
@@ -265,8 +266,8 @@ internal sealed class LogPartition(string name, Findings findings)
         }
     }
 
-    // If a consumer read offset 5 and then 8, no record may exist at 6 or 7, because offsets below a visible one are
-    // final.
+    // If a consumer read offset 5 and then 8, no record may exist at 6 or 7, because no record can be added below an
+    // offset that a consumer has already read.
     private void CheckConsumers()
     {
         long[] known = [.. _records.Keys];

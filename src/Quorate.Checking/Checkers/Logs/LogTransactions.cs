@@ -4,8 +4,9 @@ namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Checks that the transactions in the history of a partitioned log are atomic. Sends with the same <c>txn</c> form one
-/// transaction, across any partitions. A drain is a read of a whole partition. Once any record of a transaction is
-/// acknowledged or read, every later drain must show all of the transaction's records for that partition.
+/// transaction, which may span several partitions. A drain is a read of a whole partition. Once any record of a
+/// transaction is acknowledged or read, every later drain must show all of the transaction's records for that
+/// partition.
 /// </summary>
 /// <remarks>
 /// Aborted reads need no separate rule, because the sends of an aborted transaction are recorded as failed.
@@ -40,7 +41,8 @@ internal static class LogTransactions
         }
     }
 
-    // A record sent in a transaction. Confirmation is the first operation that acknowledged or read it, or null.
+    // A record sent in a transaction. Confirmation is the first operation that acknowledged or read the record, or
+    // null.
     private sealed record TxnRecord(
         LogPartition Partition, string Value, HistoryOperation Send, HistoryOperation? Confirmation);
 }

@@ -6,7 +6,7 @@ namespace Quorate.Checking.Checkers;
 /// The model of FIFO queues. An operation's key names a queue. <c>push</c> adds a value. <c>pop</c> returns a value, or
 /// null if the queue is empty. <c>rest</c> returns all remaining values, front to back, without removing them.
 /// </summary>
-/// <remarks>Every value is pushed once in a history. A pop of unknown outcome may have taken one value.</remarks>
+/// <remarks>Every value is pushed once in a history. A pop of unknown outcome may have removed one value.</remarks>
 internal sealed class QueueModel : IModel
 {
     public string Name => "queue";
@@ -149,7 +149,7 @@ internal sealed class QueueHistory(string name, Findings findings)
                 Labeled(contentRead));
         }
 
-        Element? latest = null; // Of the elements in front, the one whose push started last.
+        Element? latest = null; // The preceding element whose push started last.
         foreach (string value in values)
         {
             if (!_elements.TryGetValue(value, out Element? element)) { continue; }
@@ -162,11 +162,11 @@ internal sealed class QueueHistory(string name, Findings findings)
         }
     }
 
-    // When an element is popped, all elements that were pushed before it must be gone.
+    // When an element is popped, all elements that were pushed before it must already have been removed.
     private void CheckFifoOrder()
     {
         Element[] byPush = [.. _elements.Values.OrderBy(static element => element.PushedBy)];
-        Element? lastPresent = null; // Of the earlier elements, the one that certainly stayed longest.
+        Element? lastPresent = null; // The earlier-pushed element with the highest PresentUntil.
         int next = 0;
         foreach (Element element in _elements.Values.Where(static element => element.Pop is not null).OrderBy(static element => element.Push.Invoked))
         {
@@ -187,7 +187,8 @@ internal sealed class QueueHistory(string name, Findings findings)
         }
     }
 
-    // An empty pop needs an instant at which no element was certainly in the queue.
+    // A pop may return null only if there is an instant between its request and its response at which no element was
+    // certainly in the queue.
     private void CheckEmptyPops()
     {
         Element[] certain = [.. _elements.Values.Where(static element => element.PushedBy < element.PresentUntil).OrderBy(static element => element.PushedBy)];
@@ -231,11 +232,13 @@ internal sealed class QueueHistory(string name, Findings findings)
         public long PresentUntil { get; private set; } = long.MinValue;
 
         /// <summary>
-        /// Records that only a pop of unknown outcome can have removed the element, and not before this time.
+        /// Records that only a pop of unknown outcome can have removed the element, and not before the given time.
         /// </summary>
         public void ExtendPresence(long time) => PresentUntil = Math.Max(PresentUntil, time);
 
-        /// <summary>Narrows the two time bounds with an operation that returned this element.</summary>
+        /// <summary>
+        /// Updates <see cref="PushedBy"/> and <see cref="PresentUntil"/> from an operation that returned this element.
+        /// </summary>
         public void RecordObservation(HistoryOperation operation)
         {
             PushedBy = Math.Min(PushedBy, operation.Returned);

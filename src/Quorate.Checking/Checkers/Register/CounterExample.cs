@@ -2,12 +2,12 @@ namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Shrinks a non-linearizable register history to a small counterexample. Every reduction step preserves
-/// linearizability, so a reduced history that fails proves that the original fails. A swap is a successful
-/// compare-and-set, and a mismatch is a failed one.
+/// linearizability, so if a reduced history is not linearizable, the original history is not linearizable either. A
+/// swap is a successful compare-and-set, and a mismatch is a failed compare-and-set.
 /// </summary>
 internal sealed class CounterExample
 {
-    // One search may use a tenth of the total budget.
+    // The maximum number of states that the search of one reduced history may visit: a tenth of the total budget.
     private readonly int _maxStates;
     private long _budget;
 
@@ -17,9 +17,9 @@ internal sealed class CounterExample
         _maxStates = maxStates / 10;
     }
 
-    /// <summary>Removes operations as long as the remainder still fails.</summary>
+    /// <summary>Removes operations as long as the remaining operations are still not linearizable.</summary>
     /// <param name="failing">Operations that are not linearizable.</param>
-    /// <param name="maxStates">The search budget for the reduction.</param>
+    /// <param name="maxStates">The budget for the reduction, as a number of search states.</param>
     public static IReadOnlyList<RegisterOperation> Minimize(IReadOnlyList<RegisterOperation> failing, int maxStates) =>
         new CounterExample(maxStates).Run(failing, RegisterCheck.Decide(failing, maxStates).StuckAt);
 
@@ -67,7 +67,9 @@ internal sealed class CounterExample
     private static RegisterOperation[] Prefix(IReadOnlyList<RegisterOperation> operations, long end) =>
         [.. operations.Where(o => o.Invoked <= end && (o.Returned <= end || o.MayWrite)).Select(o => o.Returned <= end ? o : WithUnknownOutcome(o))];
 
-    // A search fails at the end of its input, so try the last few operations first, and then double their number.
+    // The input is a prefix that ends at the time at which the linearization search failed, so the violation probably
+    // involves the last operations. This method tries a short suffix first, and doubles the suffix length until the
+    // suffix is not linearizable.
     private IReadOnlyList<RegisterOperation> ShortestSuffix(RegisterOperation[] failing)
     {
         long[] starts = [.. failing.Select(o => o.Invoked).Distinct().OrderDescending()];
@@ -81,8 +83,8 @@ internal sealed class CounterExample
     }
 
     // A suffix of a legal history is legal if the register may start with any earlier value. Synthetic writes at the
-    // start represent those values. Operations that are in flight then may already have taken effect, so they are given
-    // an unknown outcome.
+    // start represent those values. Operations that are in flight at the start of the suffix may already have taken
+    // effect, so they are given an unknown outcome.
     private static List<RegisterOperation> Suffix(RegisterOperation[] operations, long start)
     {
         var suffix = operations
@@ -124,13 +126,15 @@ internal sealed class CounterExample
         return remaining;
     }
 
-    // Returns one group for each read and each mismatch. They change nothing, so each can be removed on its own.
+    // Returns one group for each read and each mismatch. These operations do not change the register, so each of them
+    // can be removed independently.
     private static List<HashSet<RegisterOperation>> ReadOnlyGroups(IReadOnlyList<RegisterOperation> operations) =>
         [.. operations.Where(o => !o.MayWrite).Select(o => new HashSet<RegisterOperation>(ReferenceEqualityComparer.Instance) { o })];
 
-    // A block is all operations that set or observed a value, and the values swapped in from it. Removing a block
-    // affects no other operation except a failed compare-and-set (a mismatch): without the block's values, the register
-    // might hold the expected value.
+    // A block consists of all operations that wrote or observed one value. If a compare-and-set replaced that value,
+    // the block also includes the operations of the new value, transitively. Removing a block affects no other
+    // operation except a failed compare-and-set (a mismatch): without the block's values, the register might hold the
+    // expected value.
     private static List<HashSet<RegisterOperation>> RemovableBlocks(IReadOnlyList<RegisterOperation> operations)
     {
         var blocks = new List<HashSet<RegisterOperation>>();

@@ -13,13 +13,13 @@ internal sealed class LinearizationSearch
     private readonly RegisterOperation[] _operations;
     private readonly int[] _callNode;
     private readonly int[] _returnNode;
-    private readonly int[] _operationAt; // For each node: the operation of a call, or -1 for a return.
+    private readonly int[] _operationAt; // For each node: the operation's index for a call, or -1 for a return.
     private readonly int[] _next;
     private readonly int[] _previous;
-    private readonly int _head; // The list of events is a ring through this node.
+    private readonly int _head; // The sentinel node of the circular linked list.
 
-    // For each operation of unknown outcome: an earlier identical one, or -1. They are interchangeable, so the earlier
-    // is placed first.
+    // For each operation of unknown outcome: the index of the previous identical operation of unknown outcome, or -1.
+    // The two are interchangeable, so the search always places the earlier operation first.
     private readonly int[] _earlierDuplicate;
     private readonly bool[] _isPlaced;
 
@@ -85,15 +85,17 @@ internal sealed class LinearizationSearch
         }
     }
 
-    /// <summary>Runs the search. The result is undecided if it reaches <paramref name="maxStates"/>.</summary>
+    /// <summary>
+    /// Runs the search. The result is undecided if the search visits <paramref name="maxStates"/> states.
+    /// </summary>
     public static RegisterDecision Decide(IReadOnlyList<RegisterOperation> operations, int maxStates)
     {
         var search = new LinearizationSearch([.. WithoutIrrelevant(operations)]);
         return new(search.Run(maxStates), search._visited.Count, search._stuckAt);
     }
 
-    // An unanswered write whose value no operation observes or expects can be dropped, unless it might explain a failed
-    // compare-and-set (a mismatch).
+    // A write of unknown outcome can be dropped if no operation observes or expects its value, unless the write might
+    // explain a failed compare-and-set (a mismatch).
     private static IEnumerable<RegisterOperation> WithoutIrrelevant(IReadOnlyList<RegisterOperation> operations)
     {
         if (operations.Any(o => o.Kind == RegisterKind.Mismatch)) { return operations; }
@@ -155,7 +157,7 @@ internal sealed class LinearizationSearch
             if (!o.MayWrite && o.TryApply(_value, out _))
             {
                 Place(operation, _value, isForced: true);
-                node = _next[_head]; // Its return is removed, so more calls may be eligible.
+                node = _next[_head]; // The return node is now unlinked, so more calls may be eligible.
             }
             else
             {
@@ -176,7 +178,8 @@ internal sealed class LinearizationSearch
         Unlink(_returnNode[operation]);
     }
 
-    // Undoes all steps up to and including the last free choice. The search continues at the next node in the list.
+    // Undoes all steps up to and including the last placement that was not forced (PlaceReadOnly makes the forced
+    // placements). The search continues at the node after that operation's call.
     private bool Backtrack(out int node)
     {
         while (_path.TryPop(out (int Operation, int Value, bool IsForced) last))

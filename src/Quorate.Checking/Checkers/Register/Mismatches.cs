@@ -1,19 +1,24 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Inserts failed compare-and-sets (mismatches) into a linearization of a register that was found without them. Each
-/// needs a position that respects real time, and at which the register does not hold the expected value.
+/// Inserts failed compare-and-sets (mismatches) into a register's linearization that was computed without the
+/// mismatches. Each mismatch needs a position that respects real time, and at which the register does not hold the
+/// expected value.
 /// </summary>
 internal static class Mismatches
 {
-    /// <summary>True if all can be inserted. If not, another linearization may still admit them.</summary>
+    /// <summary>
+    /// Returns true if all mismatches can be inserted. A false result does not prove a violation, because the
+    /// mismatches may fit into another linearization.
+    /// </summary>
     /// <param name="order">The linearization. The register holds each value for one contiguous interval.</param>
     /// <param name="mismatches">The failed compare-and-sets.</param>
     public static bool CanInsert(RegisterOperation[] order, RegisterOperation[] mismatches)
     {
         if (mismatches.Length == 0) { return true; }
 
-        // Position p is after p operations. The register holds value[p] from there until just before valueEnd[p].
+        // Position p is the point after the first p operations. The register holds value[p] at all positions from p up
+        // to, but not including, valueEnd[p].
         int count = order.Length;
         int[] value = new int[count + 1];
         for (int i = 0; i < count; i++) { value[i + 1] = order[i].MayWrite ? order[i].Value : value[i]; }
@@ -25,7 +30,8 @@ internal static class Mismatches
         for (int i = 0; i < count; i++) { maxCallTo[i] = Math.Max(i > 0 ? maxCallTo[i - 1] : -1, order[i].Invoked); }
         for (int i = count - 1; i >= 0; i--) { minReturnFrom[i] = Math.Min(i + 1 < count ? minReturnFrom[i + 1] : long.MaxValue, order[i].Returned); }
 
-        // The earliest valid position is always best, because a position is only a lower bound for later operations.
+        // The earliest valid position is always best, because the position of one mismatch constrains later mismatches
+        // only as a lower bound.
         RegisterOperation[] byInvocation = [.. mismatches.OrderBy(m => m.Invoked)];
         var placedByReturn = new PriorityQueue<int, long>();
         int minPosition = 0;

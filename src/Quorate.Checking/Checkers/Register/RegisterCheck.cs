@@ -1,17 +1,21 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>The result of a linearizability check of one register.</summary>
-/// <param name="Kind">The verdict. It is undecided only if a search reached its bound.</param>
+/// <param name="Kind">The verdict. It is undecided only if the search reached its state limit.</param>
 /// <param name="States">The number of states searched, or 0 if no search was needed.</param>
-/// <param name="StuckAt">After a failed search, the time of the return that no linearization gets past.</param>
+/// <param name="StuckAt">
+/// If the search found a violation, the time of the earliest response that no linearization can explain. Null if no
+/// search was needed.
+/// </param>
 internal readonly record struct RegisterDecision(VerdictKind Kind, int States = 0, long? StuckAt = null);
 
 /// <summary>Checks one register for linearizability.</summary>
 internal static class RegisterCheck
 {
     /// <summary>
-    /// Uses the O(n log n) algorithm in <see cref="Zones"/> if written values are unique. Falls back to a search if
-    /// they are not, or if failed compare-and-sets do not fit the order that it found.
+    /// Uses the O(n log n) algorithm in <see cref="Zones"/> if written values are unique. Falls back to
+    /// <see cref="LinearizationSearch"/> if values repeat, or if the failed compare-and-sets do not fit the order that
+    /// the first algorithm found.
     /// </summary>
     /// <param name="operations">All operations that may have taken effect, in any order.</param>
     /// <param name="maxStates">The maximum number of states to search.</param>

@@ -1,12 +1,13 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Explains, in text and with a diagram, why a register's history is not linearizable. It also names the anomaly, such
-/// as a stale read or a lost update. A swap is a successful compare-and-set, and a mismatch is a failed one.
+/// Explains, in text and with a diagram, why a register's history is not linearizable. The explanation also names the
+/// anomaly, such as a stale read or a lost update. A swap is a successful compare-and-set, and a mismatch is a failed
+/// compare-and-set.
 /// </summary>
 internal static class RegisterExplanation
 {
-    /// <summary>Shrinks the history to a counterexample and explains that.</summary>
+    /// <summary>Shrinks the history to a counterexample and explains the counterexample.</summary>
     public static Violation Explain(RegisterParser register, History history, CheckOptions options)
     {
         IReadOnlyList<RegisterOperation> minimized = CounterExample.Minimize(register.Operations, options.MaxStates);

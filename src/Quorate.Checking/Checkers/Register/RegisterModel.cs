@@ -3,11 +3,12 @@ namespace Quorate.Checking.Checkers;
 /// <summary>
 /// Linearizable registers (Herlihy and Wing, 1990) with <c>read</c>, <c>write</c> and <c>cas</c>: every operation takes
 /// effect at one instant between its request and its response. Each key is a separate register that starts empty.
-/// Linearizability is local, so each is checked on its own.
+/// Linearizability is a local (composable) property, so each register is checked independently.
 /// </summary>
 internal sealed class RegisterModel : IModel
 {
-    // Shrinking is slow, and the first few violations are the useful ones.
+    // The maximum number of violations that get a minimized counterexample. Minimization is slow, and a few examples
+    // are enough for a diagnosis.
     private const int MaxExplained = 3;
 
     public string Name => "register";
@@ -24,7 +25,7 @@ internal sealed class RegisterModel : IModel
             register.Parse(operation);
         }
 
-        // Largest first, so that the longest check does not start last.
+        // The registers with the most operations are checked first, so that the longest check does not start last.
         RegisterParser[] registers = [.. byKey.Values.OrderByDescending(r => r.Operations.Count)];
         var kinds = new VerdictKind[registers.Length];
         if (options.Threads > 1)

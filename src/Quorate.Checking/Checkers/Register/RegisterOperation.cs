@@ -6,7 +6,7 @@ internal enum RegisterKind
     /// <summary>A read, which observed a value.</summary>
     Read,
 
-    /// <summary>A write. Without a return time, its outcome is unknown.</summary>
+    /// <summary>A write. Its outcome is unknown if <see cref="RegisterOperation.IsUnknown"/> is true.</summary>
     Write,
 
     /// <summary>A successful compare-and-set, which observed the expected value and replaced it.</summary>
@@ -15,7 +15,7 @@ internal enum RegisterKind
     /// <summary>A failed compare-and-set, which observed a value other than the expected one.</summary>
     Mismatch,
 
-    /// <summary>An unanswered compare-and-set. It may have succeeded, failed or never run.</summary>
+    /// <summary>A compare-and-set of unknown outcome. It may have succeeded, failed or never run.</summary>
     UnknownSwap,
 }
 
@@ -28,7 +28,8 @@ internal sealed record RegisterOperation
     public const int NoValue = 0;
 
     /// <summary>
-    /// The operation in the history. Null for a synthetic write (<see cref="CounterExample"/>) and in the live check.
+    /// The operation in the history. Null for a synthetic write (<see cref="CounterExample"/>) and for an operation
+    /// that <c>LiveChecker</c> recorded against a running cluster.
     /// </summary>
     public required HistoryOperation? Source { get; init; }
 
@@ -47,14 +48,15 @@ internal sealed record RegisterOperation
 
     public bool IsUnknown => Returned == long.MaxValue;
 
-    /// <summary>True if it may change the register.</summary>
+    /// <summary>True if the operation may change the register.</summary>
     public bool MayWrite => Kind is RegisterKind.Write or RegisterKind.Swap or RegisterKind.UnknownSwap;
 
-    /// <summary>True if it certainly observed the value <see cref="Observed"/>.</summary>
+    /// <summary>True if the operation certainly observed the value <see cref="Observed"/>.</summary>
     public bool Observes => Kind is RegisterKind.Read or RegisterKind.Swap;
 
     /// <summary>
-    /// Returns true if the operation is valid on a register with this value, and gives the value afterwards.
+    /// Returns true if the operation is valid on a register that holds <paramref name="value"/>. Sets
+    /// <paramref name="after"/> to the register's value after the operation.
     /// </summary>
     public bool TryApply(int value, out int after)
     {
@@ -63,7 +65,7 @@ internal sealed record RegisterOperation
         {
             RegisterKind.Write => true,
             RegisterKind.Mismatch => Observed != value,
-            _ => Observed == value, // A failed attempt changes nothing, so it need not be placed.
+            _ => Observed == value, // An UnknownSwap that fails has no effect, so it need not be linearized.
         };
     }
 }
