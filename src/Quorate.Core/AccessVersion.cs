@@ -3,15 +3,15 @@ using System.Collections.Immutable;
 namespace Quorate.Core;
 
 /// <summary>
-/// The version of the cluster's users and permissions that a keyspace has. Users are managed centrally, and each
-/// keyspace receives copies of them through its own log, so that it can authorize requests locally. Immutable.
+/// Identifies the copy of the cluster's users and permissions that a keyspace has applied. Users are managed centrally,
+/// and each keyspace receives a copy through its own log, so that it can authorize requests locally. Immutable.
 /// </summary>
 /// <param name="Sequence">The number of updates that the keyspace has applied.</param>
 /// <param name="Digest">
-/// A hash of the users and permissions last received, computed by the member that proposed it.
+/// A hash of the users and permissions in the last update, computed by the member that proposed the update.
 /// </param>
 /// <param name="IsLocked">
-/// True if they include the cluster-wide lock, a setting that makes every keyspace reject anonymous clients.
+/// True if the last update enabled the cluster-wide lock, a setting that makes every keyspace reject anonymous clients.
 /// </param>
 public sealed record AccessVersion(ulong Sequence, UInt128 Digest, bool IsLocked)
 {
@@ -19,13 +19,14 @@ public sealed record AccessVersion(ulong Sequence, UInt128 Digest, bool IsLocked
     public static AccessVersion None { get; } = new(0, 0, IsLocked: false);
 
     /// <summary>
-    /// True if the keyspace requires authentication, because of the cluster-wide lock or its own settings.
-    /// <see cref="Write"/> does not encode it.
+    /// True if the keyspace requires authentication, because of the cluster-wide lock or the keyspace's own settings.
+    /// <see cref="Write"/> does not encode this property.
     /// </summary>
     public bool RequiresLogin { get; init; }
 
     /// <summary>
-    /// The user data is divided into parts. This lists their hashes, so that an update can omit unchanged parts.
+    /// The users and permissions are divided into parts. This array holds the hash of each part, so that an update can
+    /// omit unchanged parts.
     /// </summary>
     public ImmutableArray<ulong> PartHashes { get; init; } = [];
 
@@ -38,7 +39,10 @@ public sealed record AccessVersion(ulong Sequence, UInt128 Digest, bool IsLocked
         return version with { PartHashes = [.. parts] };
     }
 
-    /// <summary>Writes the mark: sequence varuint | digest, 2 u64 | locked u8 | n varuint, n u64.</summary>
+    /// <summary>
+    /// Encodes the version as: sequence (varuint) | digest (two u64) | locked (u8) | number of part hashes (varuint) |
+    /// part hashes (u64 each).
+    /// </summary>
     public void Write(ByteWriter writer)
     {
         ArgumentNullException.ThrowIfNull(writer);

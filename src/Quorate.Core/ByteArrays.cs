@@ -1,14 +1,18 @@
 namespace Quorate.Core;
 
-/// <summary>Allocates buffers that may be large, and tries again if the runtime refuses one.</summary>
+/// <summary>
+/// Allocates byte arrays that may be large. If an allocation fails with <see cref="OutOfMemoryException"/>, it forces a
+/// garbage collection and retries.
+/// </summary>
 public static class ByteArrays
 {
-    private const int MaxAttempts = 3; // Another thread may take the released memory first.
+    // One retry is not enough, because another thread may allocate the freed memory first.
+    private const int MaxAttempts = 3;
 
     /// <summary>Returns a zeroed array.</summary>
     public static byte[] Allocate(int length) => Allocate(length, static count => new byte[count]);
 
-    /// <summary>Returns an array with arbitrary contents.</summary>
+    /// <summary>Returns an uninitialized array.</summary>
     public static byte[] AllocateUninitialized(int length) =>
         length == 0 ? [] : Allocate(length, static count => GC.AllocateUninitializedArray<byte>(count));
 
@@ -38,8 +42,9 @@ public static class ByteArrays
             }
             catch (OutOfMemoryException) when (attempt < MaxAttempts)
             {
-                // The collector keeps free regions for later allocations. They count against the heap limit, and each
-                // suits only arrays of some sizes. Only an aggressive collection releases them all.
+                // The garbage collector retains free regions for later allocations. These regions count against the
+                // heap limit, although each can hold only arrays of certain sizes. Only an aggressive collection
+                // releases all free regions.
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
             }
         }

@@ -11,7 +11,7 @@ namespace Quorate.Core;
 /// </summary>
 public sealed class ByteWriter : IBufferWriter<byte>
 {
-    // A large write reserves some slack, so that a trailer or padding after it does not double the buffer.
+    // A large write reserves extra capacity, so that a trailer or padding after the write does not double the buffer.
     private const int LargeBytes = 1024 * 1024;
     private const int SlackBytes = 16 * 1024;
 
@@ -21,7 +21,7 @@ public sealed class ByteWriter : IBufferWriter<byte>
     /// <param name="capacity">The initial size of the buffer in bytes. It doubles as needed.</param>
     public ByteWriter(int capacity = 256) => _buffer = ByteArrays.Allocate(Math.Max(16, capacity));
 
-    /// <summary>Creates an empty writer that begins with the caller's buffer.</summary>
+    /// <summary>Creates an empty writer that uses the caller's array as its initial buffer.</summary>
     public ByteWriter(byte[] buffer) => _buffer = buffer;
 
     /// <summary>The number of bytes written.</summary>
@@ -36,17 +36,21 @@ public sealed class ByteWriter : IBufferWriter<byte>
     /// <summary>The bytes written, as memory. Valid until the next write or <see cref="Clear()"/>.</summary>
     public ReadOnlyMemory<byte> WrittenMemory => _buffer.AsMemory(0, Length);
 
-    /// <summary>Called with the new size before the buffer grows. It may throw to prevent the allocation.</summary>
+    /// <summary>
+    /// Called with the new size before the buffer grows. The callback may throw to prevent the allocation.
+    /// </summary>
     public Action<int>? BeforeGrowth { get; init; }
 
-    /// <summary>Enlarges the buffer to exactly this size.</summary>
+    /// <summary>Enlarges the buffer to exactly <paramref name="capacity"/> bytes.</summary>
     public void GrowTo(int capacity)
     {
         BeforeGrowth?.Invoke(capacity);
         _buffer = ByteArrays.Grow(_buffer, capacity);
     }
 
-    /// <summary>Moves what was written into another buffer, and returns the previous one.</summary>
+    /// <summary>
+    /// Copies the contents to the given buffer, switches to that buffer, and returns the previous buffer.
+    /// </summary>
     public byte[] SwapBuffer(byte[] buffer)
     {
         Written.CopyTo(buffer);
@@ -58,8 +62,8 @@ public sealed class ByteWriter : IBufferWriter<byte>
     public void Clear() => Length = 0;
 
     /// <summary>
-    /// Discards the contents, and releases the buffer if it exceeds the given size. One large message then does not
-    /// hold its memory forever.
+    /// Discards the contents, and releases the buffer if it exceeds the given size. This prevents a single large
+    /// message from retaining a large buffer indefinitely.
     /// </summary>
     public void Clear(int maxRetainedBytes)
     {
@@ -97,7 +101,8 @@ public sealed class ByteWriter : IBufferWriter<byte>
     }
 
     /// <summary>
-    /// Returns bytes that are already written, to fill in a length or checksum that precedes its data.
+    /// Returns a writable span over bytes that are already written, so that the caller can fill in a length or checksum
+    /// that precedes its data.
     /// </summary>
     public Span<byte> Patch(int offset, int count) => _buffer.AsSpan(0, Length).Slice(offset, count);
 
@@ -285,8 +290,8 @@ public ref struct ByteReader
     public short VarInt16() => (short)VarIntWithin(short.MinValue, short.MaxValue);
 
     /// <summary>
-    /// Reads a count or length, and fails if it exceeds <paramref name="max"/>. The caller can thus bound it before
-    /// allocating.
+    /// Reads a varint count or length, and sets <see cref="Failed"/> if the value exceeds <paramref name="max"/>. The
+    /// caller can thus bound the value before allocating memory for it.
     /// </summary>
     public int Count(int max)
     {
@@ -303,7 +308,8 @@ public ref struct ByteReader
     /// <summary>Reads a varint length, then that many bytes, without copying them.</summary>
     public ReadOnlySpan<byte> Bytes()
     {
-        // Collections are lists of short elements, and their commands spend much of their time here.
+        // Fast path for a one-byte length. Commands on collections decode many short elements, and spend much of their
+        // time in this method.
         ReadOnlySpan<byte> rest = _bytes[Offset..];
         if (Failed || rest.IsEmpty || rest[0] >= Math.Min(0x80, rest.Length)) { return Raw(Count(Remaining)); }
         Offset += 1 + rest[0];

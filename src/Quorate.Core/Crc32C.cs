@@ -7,8 +7,8 @@ using System.Runtime.Intrinsics.X86;
 namespace Quorate.Core;
 
 /// <summary>
-/// CRC-32C (Castagnoli, RFC 3720 B.4): the checksum of log records, table blocks and network frames. "123456789" gives
-/// e3069283.
+/// CRC-32C (Castagnoli, RFC 3720 B.4): the checksum of log records, table blocks and network frames. The checksum of
+/// the ASCII string "123456789" is 0xe3069283.
 /// </summary>
 public static class Crc32C
 {
@@ -66,9 +66,9 @@ public static class Crc32C
         return first ^ second;
     }
 
-    // The CRC32 instruction has a latency of three cycles, but a new one can start in each cycle. Four independent
-    // checksums (lanes) therefore keep the CPU busy, and are combined at the end. The intrinsic is called directly,
-    // because in an AOT build BitOperations would check for CPU support at each word.
+    // The CRC32 instruction has a latency of three cycles, but a throughput of one instruction per cycle. Four
+    // independent checksums (lanes) therefore keep the CPU busy, and are combined at the end. The intrinsic is called
+    // directly, because in an AOT build BitOperations would check for CPU support for each word.
     private static uint AppendStripe(uint crc, ReadOnlySpan<ulong> words)
     {
         int lane = words.Length / Lanes;
@@ -89,13 +89,13 @@ public static class Crc32C
         return Multiply(shift, Multiply(shift, Multiply(shift, ~(uint)a) ^ ~(uint)b) ^ ~(uint)c) ^ ~(uint)d;
     }
 
-    // x^(8 * 2^i) modulo the polynomial. The highest bit holds the coefficient of x^0.
+    // Element i is x^(8 * 2^i) modulo the polynomial. The highest bit holds the coefficient of x^0.
     private static readonly uint[] BytePowers = MakeBytePowers();
 
     private static uint[] MakeBytePowers()
     {
         var powers = new uint[63];
-        uint power = 1u << 30; // x
+        uint power = 1u << 30; // The polynomial x.
         for (int i = 0; i < 3; i++) { power = Multiply(power, power); }
         for (int i = 0; i < powers.Length; i++, power = Multiply(power, power)) { powers[i] = power; }
         return powers;
@@ -114,7 +114,7 @@ public static class Crc32C
         uint product = 0;
         for (; a != 0; a <<= 1)
         {
-            // The bits are random, so masks are faster than branches.
+            // The bits are unpredictable, so masks are faster than branches.
             product ^= b & unchecked(0 - (a >> 31));
             b = (b >> 1) ^ (0x82F6_3B78 & unchecked(0 - (b & 1)));
         }

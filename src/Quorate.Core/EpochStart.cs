@@ -8,11 +8,12 @@ namespace Quorate.Core;
 /// tells the two uses apart.
 /// </summary>
 /// <param name="Epoch">The epoch's <see cref="HistoryEpoch.Number"/>.</param>
-/// <param name="Position">The first position that belongs to it.</param>
+/// <param name="Position">The first position that belongs to the epoch.</param>
 public readonly record struct EpochStart(int Epoch, long Position)
 {
     /// <summary>
-    /// True if <paramref name="epoch"/> is newer than all <paramref name="starts"/>, which are oldest first.
+    /// True if <paramref name="epoch"/> is newer than every epoch in <paramref name="starts"/>, which must be sorted
+    /// oldest first.
     /// </summary>
     public static bool IsNewEpoch(ImmutableArray<EpochStart> starts, int epoch) =>
         epoch > (starts.IsEmpty ? 0 : starts[^1].Epoch);
@@ -42,8 +43,8 @@ public readonly record struct EpochStart(int Epoch, long Position)
     }
 
     /// <summary>
-    /// Encodes a list of epoch starts without a count, so it must be the last field. Each item is: epoch varuint |
-    /// position varuint.
+    /// Encodes a list of epoch starts. The list has no length prefix, so it must be the last field of its record. Each
+    /// item is encoded as: epoch (varuint) | position (varuint).
     /// </summary>
     public static void WriteAll(ByteWriter writer, ImmutableArray<EpochStart> starts)
     {

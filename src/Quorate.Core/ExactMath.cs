@@ -9,8 +9,8 @@ namespace Quorate.Core;
 /// <remarks>
 /// <see cref="Math"/> calls the C library, whose results differ between platforms in the last bit. This class uses only
 /// the operations that IEEE 754 defines exactly: addition, multiplication, division and square root. It computes mostly
-/// in double-double arithmetic (about 100 bits) and rounds once. The result is the nearest double, except in about one
-/// case in millions, where it is the adjacent one.
+/// in double-double arithmetic (about 100 bits) and rounds once. The result is almost always correctly rounded; in very
+/// rare cases it is off by one unit in the last place.
 ///
 /// See Dekker, "A floating-point technique for extending the available precision" (1971), and Payne and Hanek, "Radian
 /// reduction for trigonometric functions" (1983).
@@ -20,7 +20,7 @@ public static class ExactMath
     private const int ConstantBits = 1408;
     private const int TableSteps = 16; // The tables have one entry per multiple of 1/16.
 
-    // Machin's formula.
+    // Pi times 2^ConstantBits, computed by Machin's formula.
     private static readonly BigInteger PiBits = (16 * ArcOfReciprocal(5, -1)) - (4 * ArcOfReciprocal(239, -1));
     private static readonly ulong[] TwoOverPi = MakeTwoOverPi();
     private static readonly Pair Pi = ToPair(PiBits);
@@ -168,7 +168,7 @@ public static class ExactMath
         (ulong mantissa, int divisorExponent) = Split(divisor);
         remainder %= mantissa;
 
-        // 53 + 11 bits fit in a ulong.
+        // The remainder has at most 53 bits, so it can be shifted by 11 bits at a time without overflowing a ulong.
         for (int left = exponent - divisorExponent; left > 0 && remainder != 0; left -= 11) { remainder = (remainder << Math.Min(left, 11)) % mantissa; }
         return Math.CopySign(Math.ScaleB((double)remainder, divisorExponent), x);
     }
@@ -183,8 +183,8 @@ public static class ExactMath
 
     // ---- Double-double algorithms
 
-    // e^x = 2^k e^r. Computes e^(r/256) and squares it eight times. It works on e^r - 1, so that small terms keep their
-    // precision.
+    // Uses e^x = 2^k e^r. Returns e^r, and sets power to k. The method computes e^(r/256) and squares it eight times.
+    // Intermediate values are stored minus 1, so that small terms keep their precision.
     private static Pair ExpOf(Pair x, out int power)
     {
         power = (int)Math.Round(x.High / Ln2.High);
@@ -252,10 +252,10 @@ public static class ExactMath
         if (Math.Abs(angle) <= 0.785) { return 0; }
         unchecked
         {
-            // Multiply by the 256 relevant bits of 2/pi: higher bits only add whole turns, and lower bits are
+            // Multiply by the 256 relevant bits of 2/pi: higher bits only add multiples of 2 pi, and lower bits are
             // negligible. The product has two bits before the binary point.
             (ulong mantissa, int exponent) = Split(Math.Abs(angle));
-            int first = exponent - 2 + 64; // The table begins with 64 zeros.
+            int first = exponent - 2 + 64; // The table begins with 64 zero bits.
             Span<ulong> product = stackalloc ulong[4];
             UInt128 carry = 0;
             for (int i = 3; i >= 0; i--)
@@ -271,7 +271,7 @@ public static class ExactMath
             int quadrant = (int)(product[0] >> 62);
             var high = new UInt128((product[0] << 2) | (product[1] >> 62), (product[1] << 2) | (product[2] >> 62));
             var low = new UInt128((product[2] << 2) | (product[3] >> 62), product[3] << 2);
-            bool roundsUp = high >> 127 != 0; // Nearer to the next right angle.
+            bool roundsUp = high >> 127 != 0; // True if the angle is nearer to the next multiple of pi/2.
             if (roundsUp)
             {
                 quadrant++;
@@ -289,8 +289,8 @@ public static class ExactMath
         }
     }
 
-    // Evaluates a polynomial by Horner's method. The terms from index `precise` on are so small that one double
-    // suffices.
+    // Evaluates a polynomial by Horner's method. The terms at index `precise` and above are so small that they are
+    // evaluated in plain double precision.
     private static Pair Sum(Pair[] terms, Pair x, int precise)
     {
         double small = terms[^1].High;
@@ -302,7 +302,7 @@ public static class ExactMath
 
     // ---- Constants, computed once
 
-    // Builds series coefficients. Each is the previous one divided by a signed integer.
+    // Builds the coefficients of a series. Each coefficient is the previous coefficient divided by a signed integer.
     private static Pair[] MakeCoefficients(int count, Func<int, (int Divisor, int Sign)> next)
     {
         var terms = new Pair[count];
@@ -338,7 +338,7 @@ public static class ExactMath
         return quotient * Sum(LogTerms, quotient * quotient, LogTerms.Length);
     }
 
-    // atan (sign -1) or atanh (sign 1) of 1/n, times 2^ConstantBits.
+    // Returns atan(1/n) if sign is -1, or atanh(1/n) if sign is 1, multiplied by 2^ConstantBits.
     private static BigInteger ArcOfReciprocal(int n, int sign)
     {
         BigInteger power = (BigInteger.One << (ConstantBits + 32)) / n;
@@ -369,7 +369,7 @@ public static class ExactMath
     }
 
     /// <summary>
-    /// A double-double number: the sum of two doubles, where the second is smaller than the last bit of the first.
+    /// A double-double number: the sum of High and Low, where Low is smaller than one unit in the last place of High.
     /// </summary>
     private readonly struct Pair(double high, double low = 0)
     {
@@ -378,7 +378,10 @@ public static class ExactMath
 
         public double Sum => High + Low;
 
-        /// <summary>The exact sum of two numbers. The first must not be smaller in magnitude.</summary>
+        /// <summary>
+        /// Returns the exact sum of two numbers. The magnitude of <paramref name="larger"/> must be at least that of
+        /// <paramref name="smaller"/>.
+        /// </summary>
         public static Pair FastTwoSum(double larger, double smaller)
         {
             double sum = larger + smaller;

@@ -2,7 +2,7 @@ namespace Quorate.Core;
 
 // The features of the sixth release. Each constant is the feature level (the cluster's replicated protocol version)
 // from which the described behaviour applies. A part is the work of a cross-shard transaction on one shard. A draft is
-// a run of Redis commands outside the log, whose writes are committed afterwards.
+// a speculative execution of Redis commands outside the log, whose writes are committed afterwards.
 public static partial class FeatureLevel
 {
     // Transactions.
@@ -18,42 +18,52 @@ public static partial class FeatureLevel
 
     // Queues and Kafka.
 
-    /// <summary>A consumer of <c>/v1/messages</c> gets a redelivered message in a batch of its own.</summary>
+    /// <summary>A consumer of <c>/v1/messages</c> receives each redelivered message in a separate batch.</summary>
     public const int LoneRedeliveries = SixthRelease;
 
-    /// <summary>A message that a transaction rejects counts as a dead letter in its new queues.</summary>
+    /// <summary>
+    /// A message that a transaction rejects counts as dead-lettered in the queues to which it is forwarded.
+    /// </summary>
     public const int RejectedLetters = SixthRelease;
 
     /// <summary>A Kafka consumer of <c>/v1/messages</c> can choose its session timeout.</summary>
     public const int ChosenSessions = SixthRelease;
 
-    /// <summary>A Kafka batch is not appended ahead of an earlier one that arrived before its topic existed.</summary>
+    /// <summary>
+    /// A Kafka batch is not appended ahead of an earlier batch that arrived before the topic existed.
+    /// </summary>
     public const int EarlyBatches = SixthRelease;
 
     // Redis.
 
-    /// <summary>A pipeline can end before an empty blocking pop or an expensive read.</summary>
+    /// <summary>
+    /// The state machine can stop executing a pipeline before a blocking pop that finds no element, or before an
+    /// expensive read.
+    /// </summary>
     public const int DecliningBatches = SixthRelease;
 
-    /// <summary>A transaction's part can run across slots as a draft.</summary>
+    /// <summary>A transaction part that spans several slots can run as a draft.</summary>
     public const int DraftedParts = SixthRelease;
 
-    /// <summary>A transaction can expect the SHA-256 of a reply.</summary>
+    /// <summary>A transaction can have a condition on the SHA-256 hash of a reply.</summary>
     public const int HashConditions = SixthRelease;
 
     /// <summary>The log records the slot map that clients see.</summary>
     public const int SlotMaps = SixthRelease;
 
-    /// <summary>A function names the hash of its library, whose code does not run again for each call.</summary>
+    /// <summary>
+    /// The record of a function stores the hash of its library, and the library's code is not executed again for each
+    /// call.
+    /// </summary>
     public const int FunctionState = SixthRelease;
 
-    /// <summary>The script cache evicts within groups of hashes.</summary>
+    /// <summary>The script cache groups scripts by hash prefix, and evicts scripts within each group.</summary>
     public const int ScriptGroups = SixthRelease;
 
-    /// <summary>Commands skip rows that they read only to count them toward the limit of a script.</summary>
+    /// <summary>Commands no longer read rows whose only effect was to count toward a script's work limit.</summary>
     public const int FewerRowReads = SixthRelease;
 
-    /// <summary>Large JSON documents are stored in pages, and commands skip what they do not need.</summary>
+    /// <summary>Large JSON documents are stored in pages, and commands read only the pages that they need.</summary>
     public const int JsonPages = SixthRelease;
 
     /// <summary>A large string has its own row, separate from its key's metadata.</summary>
@@ -62,10 +72,10 @@ public static partial class FeatureLevel
     /// <summary>A counted B+ tree indexes a large sorted set.</summary>
     public const int ScoreTrees = SixthRelease;
 
-    /// <summary>XADD and XTRIM accept KEEPREF, and name the options that they do not support.</summary>
+    /// <summary>XADD and XTRIM accept KEEPREF, and their error replies name any unsupported option.</summary>
     public const int TrimOptions = SixthRelease;
 
-    /// <summary>CONFIG has the fixed settings <c>dir</c> and <c>bind</c>.</summary>
+    /// <summary>CONFIG has the read-only settings <c>dir</c> and <c>bind</c>.</summary>
     public const int FixedSettings = SixthRelease;
 
     /// <summary>Redis subscribers and tracking clients stay connected when they move to another member.</summary>

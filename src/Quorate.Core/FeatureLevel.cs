@@ -3,13 +3,13 @@ using System.Collections.Immutable;
 namespace Quorate.Core;
 
 /// <summary>
-/// Versions the replicated behaviour, like etcd's cluster version. Each entry records the level that all members
-/// supported when it was created, and every replica always applies it by the rules of that level. Members of two
-/// releases can therefore run in one cluster, and a new feature starts only when all members support it.
+/// Versions the replicated behaviour, like etcd's cluster version. Each log entry records the level that all members
+/// supported when the entry was created, and every replica always applies the entry by the rules of that level. Members
+/// of two releases can therefore run in one cluster, and a new feature is enabled only when all members support it.
 /// </summary>
 public static partial class FeatureLevel
 {
-    /// <summary>The first release, which reports no level.</summary>
+    /// <summary>The level of the first release. Members of that release do not report a level.</summary>
     public const int First = 0;
 
     /// <summary>The cost of applying one command is limited.</summary>
@@ -17,7 +17,7 @@ public static partial class FeatureLevel
 
     /// <summary>
     /// The host (the replica that runs a state machine) runs consistency checks for every type of state machine. Below
-    /// this level, the machine's own commands run them.
+    /// this level, the checks are commands of the state machine itself.
     /// </summary>
     public const int HostChecks = 2;
 
@@ -33,13 +33,18 @@ public static partial class FeatureLevel
     /// <summary>A dedicated Raft group stores the members and keyspaces.</summary>
     public const int ClusterGroup = 6;
 
-    /// <summary>The placement map assigns replicas and their ids, so a replica can leave a node and return.</summary>
+    /// <summary>
+    /// The placement map assigns replicas and their ids, so a node can lose its replica of a shard and later receive a
+    /// new replica of the same shard.
+    /// </summary>
     public const int Placements = 7;
 
     /// <summary>A keyspace can be sharded.</summary>
     public const int ShardedKeyspaces = 8;
 
-    /// <summary>A shard can have fewer replicas than there are members, and the cluster moves them.</summary>
+    /// <summary>
+    /// A shard can have fewer replicas than there are members, and the cluster moves replicas between members.
+    /// </summary>
     public const int Copies = 9;
 
     /// <summary>The limit on keyspaces is 10,000 instead of 1,000.</summary>
@@ -48,39 +53,48 @@ public static partial class FeatureLevel
     /// <summary>A shard of a sharded keyspace can be split.</summary>
     public const int Splits = 10;
 
-    /// <summary>A member can ask another one whether a client administers a keyspace.</summary>
+    /// <summary>A member can ask another member whether a client is an administrator of a keyspace.</summary>
     public const int AdministratorChecks = 11;
 
     /// <summary>Redis commands and scripts reply, and format numbers, as Redis 8 does.</summary>
     public const int Redis8Replies = 11;
 
-    /// <summary>Redis transactions and scripts are undone at every limit, and WATCH covers absent keys.</summary>
+    /// <summary>
+    /// Redis transactions and scripts are rolled back if they exceed any limit, and WATCH covers keys that do not
+    /// exist.
+    /// </summary>
     public const int AtomicRedis = 11;
 
     /// <summary>Large Redis strings are stored in chunks, and may grow to 512 MiB.</summary>
     public const int ChunkedStrings = 12;
 
-    /// <summary>Every member can propose a command of 32 MiB instead of 16 MiB, such as a Redis transaction.</summary>
+    /// <summary>The size limit of a command, such as a Redis transaction, is 32 MiB instead of 16 MiB.</summary>
     public const int LargeCommands = 12;
 
     /// <summary>
-    /// The members of a Redis keyspace register their subscriptions in its log and ask each other about their clients.
+    /// The members that serve a Redis keyspace register their subscriptions in the keyspace's log, and query each other
+    /// for their connected clients.
     /// </summary>
     public const int OneRedis = 11;
 
-    /// <summary>The deletion of a keyspace that servers create by themselves is recorded.</summary>
+    /// <summary>
+    /// The cluster records the deletion of a keyspace that servers would otherwise create automatically.
+    /// </summary>
     public const int DeletedKeyspaces = 11;
 
-    /// <summary>The host enforces the quota of a keyspace, and members report that refusal to each other.</summary>
+    /// <summary>
+    /// The host enforces the quota of a keyspace, and members can report quota rejections to each other.
+    /// </summary>
     public const int HostQuotas = 12;
 
     /// <summary>
-    /// Produced batches carry a summary of their records. Group and transaction commands need the rights that Kafka
-    /// asks for, deletions respect pending offsets, and a returning static member can change its group's protocol.
+    /// Produced Kafka batches carry a summary of their records. Group and transaction commands require the same
+    /// permissions as in Kafka, deletions respect pending offsets, and a static group member that rejoins can change
+    /// its group's protocol.
     /// </summary>
     public const int KafkaValidation = 11;
 
-    /// <summary>A member forwards commands together with their order, which the leader keeps.</summary>
+    /// <summary>A member forwards commands with ordering information, and the leader preserves their order.</summary>
     public const int OrderedForwarding = 11;
 
     /// <summary>The cost of applying a Redis command is bounded, and long commands run in steps.</summary>
@@ -92,7 +106,9 @@ public static partial class FeatureLevel
     /// <summary>The cluster takes backups on a schedule.</summary>
     public const int BackupSchedule = 13;
 
-    /// <summary>Users can have rights in every keyspace, and the cluster can be locked.</summary>
+    /// <summary>
+    /// Users can have permissions in every keyspace, and the cluster can be locked, which rejects anonymous clients.
+    /// </summary>
     public const int ClusterUsers = 13;
 
     /// <summary>
@@ -100,7 +116,9 @@ public static partial class FeatureLevel
     /// </summary>
     public const int ObjectKeyspaces = 14;
 
-    /// <summary>A transaction can span shards and keyspaces, and a barrier can block new ones on a shard.</summary>
+    /// <summary>
+    /// A transaction can span shards and keyspaces, and a barrier can block new transactions on a shard.
+    /// </summary>
     public const int Transactions = 15;
 
     /// <summary>A Kafka keyspace can distribute its partitions over several shards.</summary>
@@ -117,7 +135,7 @@ public static partial class FeatureLevel
     /// <summary>Redis keyspaces have the commands of Redis 7.4 and 8, JSON documents and Bloom filters.</summary>
     public const int Redis8Commands = 17;
 
-    /// <summary>Kafka keyspaces have what the requests of Kafka 4 need, such as its consumer group protocol.</summary>
+    /// <summary>Kafka keyspaces support the requests of Kafka 4, such as its consumer group protocol.</summary>
     public const int Kafka4 = 17;
 
     /// <summary>
@@ -131,7 +149,7 @@ public static partial class FeatureLevel
     public const int HistoryEpochs = 18;
 
     /// <summary>
-    /// A write to a keyspace with sites never undoes one that a quorum of its sites has acknowledged.
+    /// A write to a keyspace with sites never undoes an earlier write that a quorum of the sites has acknowledged.
     /// </summary>
     public const int SiteQuorums = 18;
 
@@ -148,13 +166,13 @@ public static partial class FeatureLevel
     /// <summary>Buckets and objects have the settings that common tools send, and a bucket can be public.</summary>
     public const int BucketSettings = 19;
 
-    /// <summary>Tables keep the settings that they accept, and their disabled streams.</summary>
+    /// <summary>DynamoDB tables store the settings that they accept, and retain their disabled streams.</summary>
     public const int TableSettings = 19;
 
-    /// <summary>Redis scripts may call the commands that Redis 8 allows them.</summary>
+    /// <summary>Redis scripts may call every command that Redis 8 allows in scripts.</summary>
     public const int ScriptCommands = 19;
 
-    /// <summary>Polls, expiry and background work write and read only what they change.</summary>
+    /// <summary>Polling, expiry and background tasks read and write only the rows that they change.</summary>
     public const int ProportionalWork = 19;
 
     /// <summary>A transaction can append to any partitions of a sharded Kafka keyspace.</summary>
@@ -169,19 +187,21 @@ public static partial class FeatureLevel
     /// <summary>The Redis settings <c>maxclients</c> and <c>timeout</c> take effect.</summary>
     public const int RedisClientLimits = 20;
 
-    /// <summary>A keyspace can have limits of connections, requests and bytes, and a weight.</summary>
+    /// <summary>A keyspace can have limits on connections, requests and bytes, and a scheduling weight.</summary>
     public const int KeyspaceLimits = 20;
 
-    /// <summary>Members can have labels, and a keyspace can be tied to a label.</summary>
+    /// <summary>Members can have labels, and a keyspace can be restricted to the members with a given label.</summary>
     public const int Labels = 20;
 
-    /// <summary>Redis commands across slots commit their effects, and can reserve keys or lock whole shards.</summary>
+    /// <summary>
+    /// Cross-slot Redis commands commit their resulting writes, and can reserve keys or lock whole shards.
+    /// </summary>
     public const int CrossSlotEffects = 21;
 
-    /// <summary>A sharded keyspace can split its shards by itself.</summary>
+    /// <summary>A sharded keyspace can split its shards automatically.</summary>
     public const int AutomaticSplits = 21;
 
-    /// <summary>A grant can have an exact name, and can separate reading, writing and managing.</summary>
+    /// <summary>A grant can match an exact name, and can permit reading, writing and managing separately.</summary>
     public const int NarrowGrants = 22;
 
     /// <summary>A backup schedule can be limited to the members that have a backup key.</summary>
@@ -190,27 +210,31 @@ public static partial class FeatureLevel
     /// <summary>A learner can be a standby member, which holds only non-voting replicas.</summary>
     public const int StandbyMembers = 24;
 
-    /// <summary>A cluster whose members all encrypt at rest requires that of new ones, and serves SSE.</summary>
+    /// <summary>
+    /// Once all members encrypt their data at rest, the cluster requires encryption of new members too, and supports
+    /// server-side encryption (SSE) requests.
+    /// </summary>
     public const int RequiredEncryption = 25;
 
-    /// <summary>All rules of the fifth release share this level. FeatureLevel.Fifth.cs names them.</summary>
+    /// <summary>The level of all features of the fifth release, which FeatureLevel.Fifth.cs lists.</summary>
     public const int FifthRelease = 26;
 
-    /// <summary>All rules of the sixth release share this level. FeatureLevel.Sixth.cs names them.</summary>
+    /// <summary>The level of all features of the sixth release, which FeatureLevel.Sixth.cs lists.</summary>
     public const int SixthRelease = 27;
 
     /// <summary>The level of this build.</summary>
     public const int Newest = SixthRelease;
 
     /// <summary>
-    /// The level of each release, oldest first. No cluster runs at a level between them. All rules of the next release
-    /// share the level after the last one.
+    /// The level of each published release, oldest first. No cluster runs at a level between two of these levels. All
+    /// features of the next release share one level, which is the last published level plus one.
     /// </summary>
     public static ImmutableArray<int> Released { get; } = [First, 10, 17, 25, 26];
 
     /// <summary>
-    /// The lowest level that an entry may have if its predecessor or one of its proposers has this level. Releases
-    /// before the fifth keep no such order, so their levels impose none.
+    /// Returns the lowest level that an entry may have if the previous entry, or a proposer of one of the entry's
+    /// commands, has the given level. Releases before the fifth do not keep levels in order, so their levels impose no
+    /// lower bound.
     /// </summary>
     public static int FloorOf(int level) => level >= OrderedLevels ? level : First;
 }

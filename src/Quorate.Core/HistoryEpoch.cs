@@ -20,8 +20,9 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     private const long MaxMilliseconds = (OriginSeconds + int.MaxValue) * 1000;
 
     /// <summary>
-    /// The key of the epoch's row. Its value is two varuints: <see cref="Milliseconds"/> and <see cref="Clock"/>. While
-    /// a new epoch is required but has not begun, they are 0 and a Unix time after which it must begin.
+    /// The key of the epoch's row. The row's value is two varuints: <see cref="Milliseconds"/> and <see cref="Clock"/>.
+    /// While a new epoch is required but has not begun, the first varuint is 0 and the second is the Unix time after
+    /// which the epoch must begin.
     /// </summary>
     public static ReadOnlySpan<byte> Key => [0, (byte)'E'];
 
@@ -31,13 +32,13 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     /// <summary>True if no restore or recovery has begun a new epoch in the shard.</summary>
     public bool IsFirst => Milliseconds == 0;
 
-    /// <summary>A number of 31 bits that rises with every epoch; 0 for the first.</summary>
+    /// <summary>A 31-bit number that increases with every epoch. It is 0 for the first epoch.</summary>
     public int Number => IsFirst ? 0 : (int)((Milliseconds / 1000) - OriginSeconds);
 
     /// <summary>
-    /// The value from which counters continue: the epoch's start in microseconds. Counters are assumed to advance by
-    /// less than a million per second, so no earlier epoch has reached it. It is below 2^53, so JavaScript clients
-    /// represent it exactly.
+    /// The value from which counters continue: the epoch's start time in microseconds. Counters are assumed to advance
+    /// by less than a million per second, so no counter of an earlier epoch has reached this value. The value is below
+    /// 2^53, so JavaScript clients represent it exactly.
     /// </summary>
     public long FirstId => Milliseconds * 1000;
 
@@ -57,17 +58,18 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     public long NextId(long last) => Math.Max(last + 1, FirstId);
 
     /// <summary>
-    /// Returns a lower bound on the Unix time at a reading of the shard's clock, independent of wall clocks. It is 0
-    /// for the first epoch. A tenth of the epoch's age is subtracted, because a monotonic clock may run fast.
+    /// Returns a lower bound on the Unix time that corresponds to a value of the shard's clock, without using a wall
+    /// clock. Returns 0 for the first epoch. A tenth of the epoch's age is subtracted, because a monotonic clock may
+    /// run fast.
     /// </summary>
     public long MinUnixTimeAt(long clock) => IsFirst ? 0 : Milliseconds + (Math.Max(0, clock - Clock) / 10 * 9);
 
     /// <summary>Returns the epoch that follows this one.</summary>
-    /// <param name="now">The Unix time, which may be wrong.</param>
+    /// <param name="now">The Unix time according to a wall clock, which may be wrong.</param>
     /// <param name="clock">The shard's clock.</param>
     /// <param name="after">
-    /// A Unix time that the new epoch must follow, such as the <see cref="MinUnixTimeAt"/> of the shard that was backed
-    /// up.
+    /// A Unix time after which the new epoch must begin, such as the <see cref="MinUnixTimeAt"/> of the shard that was
+    /// backed up.
     /// </param>
     public HistoryEpoch Next(long now, long clock = 0, long after = 0) =>
         new(Math.Clamp(Math.Max(now, Math.Max(MinUnixTimeAt(clock), after) + 1000), MinMilliseconds,

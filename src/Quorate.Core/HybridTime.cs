@@ -1,8 +1,8 @@
 namespace Quorate.Core;
 
 /// <summary>
-/// The hybrid logical timestamp that a leader puts on an entry (Kulkarni et al., "Logical Physical Clocks", 2014). It
-/// exceeds the previous entry's timestamp, unless that one was too far in the future.
+/// The hybrid logical timestamp that a leader assigns to a log entry (Kulkarni et al., "Logical Physical Clocks",
+/// 2014). It exceeds the previous entry's timestamp, unless the previous timestamp was too far in the future.
 /// </summary>
 /// <param name="Value">
 /// The Unix time in milliseconds, shifted left by 16 bits, plus a counter. The leader uses the time on which a majority

@@ -8,8 +8,8 @@ namespace Quorate.Core;
 public interface IChunkIndexMachine : IStateMachine
 {
     /// <summary>
-    /// Writes the references to the chunks that a command adds. The encoding is private to this keyspace type, whose
-    /// protocol server decodes it. Reads no state.
+    /// Writes the references to the chunks that a command adds. The encoding is specific to the keyspace type, and only
+    /// the protocol server of that type decodes it. This method reads no state.
     /// </summary>
     void WriteChunkReferences(ReadOnlySpan<byte> command, ByteWriter chunks);
 }

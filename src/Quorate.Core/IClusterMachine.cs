@@ -9,27 +9,29 @@ namespace Quorate.Core;
 public interface IClusterMachine
 {
     /// <summary>
-    /// True if the command requests a membership change. The leader passes it to <see cref="ValidateMemberChange"/>
-    /// before appending it.
+    /// True if the command requests a membership change. The leader passes such a command to
+    /// <see cref="ValidateMemberChange"/> before appending the command to the log.
     /// </summary>
     bool ChangesMembers(ReadOnlySpan<byte> command);
 
     /// <summary>
-    /// True if the command changes state on which <see cref="ValidateMemberChange"/> depends. The leader then
-    /// serializes it with the membership changes.
+    /// True if the command changes state on which <see cref="ValidateMemberChange"/> depends. The leader never
+    /// processes such a command concurrently with a membership change.
     /// </summary>
     bool AffectsMemberChanges(ReadOnlySpan<byte> command) => false;
 
     /// <summary>
-    /// Validates a membership command on the leader. All earlier changes are applied, and no other is in progress. The
-    /// returned command and membership steps go into one entry, so the machine's member records cannot diverge from the
-    /// Raft membership.
+    /// Validates a membership command on the leader. When this method is called, all earlier membership changes are
+    /// applied, and no other change is in progress. The returned command and membership steps go into one log entry, so
+    /// the machine's member records cannot diverge from the Raft membership.
     /// </summary>
     /// <param name="command">The command as it was proposed.</param>
     /// <param name="members">All members, in order of id.</param>
     /// <param name="fresh">An unused id for a new member.</param>
     /// <param name="store">The leader's applied state.</param>
-    /// <returns>Null if the machine changes no membership. The command is then applied like any other.</returns>
+    /// <returns>
+    /// Null if the command does not change the membership. The command is then applied like any other command.
+    /// </returns>
     MemberVerdict? ValidateMemberChange(ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store);
 
     /// <summary>
@@ -39,34 +41,40 @@ public interface IClusterMachine
     MemberVerdict ForceRemove(NodeId member);
 
     /// <summary>
-    /// The current keyspaces, from which nodes create and delete shards. It is a new object whenever
-    /// <see cref="IStateMachine.Open"/> or <see cref="IStateMachine.Apply"/> has changed the list.
+    /// The current keyspaces, according to which nodes create and delete shards. The property returns a new object
+    /// whenever <see cref="IStateMachine.Open"/> or <see cref="IStateMachine.Apply"/> has changed the list.
     /// </summary>
     KeyspaceList Keyspaces { get; }
 
     /// <summary>
-    /// True if the command concerns members or keyspaces. Only the shard that stores those records accepts it.
+    /// True if the command concerns members or keyspaces. Only the shard that stores the member and keyspace records
+    /// accepts such a command.
     /// </summary>
     bool IsClusterCommand(ReadOnlySpan<byte> command);
 
-    /// <summary>Writes the rejection of such a command on a shard that does not store the records.</summary>
+    /// <summary>
+    /// Writes the reply that rejects a cluster command (<see cref="IsClusterCommand"/>) on a shard that does not store
+    /// the member and keyspace records.
+    /// </summary>
     void RejectClusterCommand(ByteWriter reply);
 
     /// <summary>
-    /// The key range [Lower, Upper) that contains exactly the member and keyspace records. It is the same for every
-    /// machine that stores them.
+    /// The key range [Lower, Upper) that contains exactly the member and keyspace records. The range is the same for
+    /// every machine that stores these records.
     /// </summary>
     (ReadOnlyMemory<byte> Lower, ReadOnlyMemory<byte> Upper) ClusterRecords { get; }
 
     /// <summary>
-    /// The desired placement of all replicas. It is a new object after each change. While it is null, every member has
-    /// a replica of every shard, whose id is the member's id.
+    /// The desired placement of all replicas. The property returns a new object after each change. While it is null,
+    /// every member has a replica of every shard, and each replica's id is the id of its member.
     /// </summary>
     PlacementTable? Placements => null;
 
-    /// <summary>Applies a change to the placement map. A change that no longer fits the state is ignored.</summary>
+    /// <summary>
+    /// Applies a change to the placement map. A change that is no longer valid in the current state is ignored.
+    /// </summary>
     /// <param name="change">The change.</param>
-    /// <param name="at">The index of the entry that carries it.</param>
+    /// <param name="at">The index of the log entry that carries the change.</param>
     /// <param name="store">The state.</param>
     void ChangePlacements(PlacementChange change, LogIndex at, IStoreWriter store)
     {

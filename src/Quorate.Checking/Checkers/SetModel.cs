@@ -7,10 +7,10 @@ namespace Quorate.Checking.Checkers;
 /// and <c>read</c> returns all values.
 /// </summary>
 /// <remarks>
-/// The check is exact and needs no search. A read follows the adds that it observed, and precedes all others. The reads
-/// must therefore form a chain by inclusion, and each add belongs just before the first read that observed it. One pass
-/// then checks that this order respects real time. Failed and unanswered reads are ignored, as are unanswered adds that
-/// were never observed.
+/// The check is exact and needs no search. A read follows the adds that it observed, and precedes all other adds. The
+/// results of the reads must therefore be totally ordered by set inclusion, and each add belongs just before the first
+/// read that observed it. One pass then checks that this order agrees with the real-time order. Failed and unanswered
+/// reads are ignored, as are unanswered adds that were never observed.
 /// </remarks>
 internal sealed class SetModel : IModel
 {
@@ -146,8 +146,8 @@ internal sealed class SetHistory
         }
     }
 
-    // A read must contain every add that was acknowledged before it began. Counting first keeps this linear if nothing
-    // is lost.
+    // A read must contain every add that was acknowledged before the read began. The method compares counts before it
+    // searches for missing elements, so it runs in linear time if no add is lost.
     private void CheckLostAdds()
     {
         Element[] acknowledged = [.. _elements.Values.Where(e => e.Add is { Outcome: HistoryOutcome.Ok }).OrderBy(e => e.Add!.Returned)];
@@ -173,7 +173,7 @@ internal sealed class SetHistory
         }
     }
 
-    // All reads are states of one growing set, so any two must be ordered by inclusion.
+    // Every read returns a state of the same growing set, so one of any two results must be a subset of the other.
     private void CheckInclusion()
     {
         _reads.Sort((a, b) => a.Observed.Count != b.Observed.Count ? a.Observed.Count.CompareTo(b.Observed.Count) : a.Operation.Invoked.CompareTo(b.Operation.Invoked));
@@ -200,8 +200,8 @@ internal sealed class SetHistory
         }
     }
 
-    // Checks the inferred order against real time. Reads get the ranks 1, 3, 5 and so on by size, and equal reads share
-    // a rank. An add ranks just before the first read that observed it.
+    // Checks the inferred order against the real-time order. Reads get the ranks 1, 3, 5 and so on in order of result
+    // size, and reads with equal results share a rank. An add ranks just before the first read that observed it.
     private void CheckRealTime()
     {
         var ranked = new List<(HistoryOperation Operation, int Rank)>();
@@ -291,13 +291,15 @@ internal sealed class SetHistory
 
         public bool IsLost { get; set; }
 
-        /// <summary>The position of its add in the inferred order, or -1 if none is assigned.</summary>
+        /// <summary>
+        /// The position of this element's add in the inferred order, or -1 if no position is assigned.
+        /// </summary>
         public int Rank { get; set; } = -1;
     }
 
     private sealed record SetRead(HistoryOperation Operation, List<Element> Observed);
 
-    // All cases of one violation: the operations of the first case, and the values of every case.
+    // All occurrences of one violation: the operations of the first occurrence, and the values of all occurrences.
     private sealed class Finding
     {
         private readonly HistoryOperation[] _operations;

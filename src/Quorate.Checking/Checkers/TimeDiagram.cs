@@ -8,27 +8,27 @@ namespace Quorate.Checking.Checkers;
 /// <param name="Label">The operation and its result, such as "read: 5".</param>
 /// <param name="From">The time of the request, in microseconds.</param>
 /// <param name="To">The time of the response, or <see cref="long.MaxValue"/> if the outcome is unknown.</param>
-/// <param name="Line">The request's line in the file, or 0.</param>
+/// <param name="Line">The line number of the request in the history file, or 0 if there is no file.</param>
 public sealed record DiagramBar(string Row, string Label, long From, long To, int Line)
 {
-    /// <summary>The bar of an operation.</summary>
+    /// <summary>Creates the bar for an operation.</summary>
     public static DiagramBar Of(HistoryOperation operation, string label) =>
         new($"process {operation.Process}", label, operation.Invoked, operation.Returned, operation.Invoke.Line);
 }
 
 /// <summary>
-/// Draws a few operations as bars over time, with one row per process. The order of all starts and ends is exact, but
-/// distances are not to scale.
+/// Draws a few operations as bars along a time axis, with one row per process. The order of all start and end times is
+/// exact, but distances are not to scale.
 /// </summary>
 public static class TimeDiagram
 {
     private const int MaxFaults = 8;
 
-    /// <summary>Draws the bars, then lists them with times and lines.</summary>
-    /// <param name="bars">The operations. More than 26 are only listed, not drawn.</param>
+    /// <summary>Draws the bars, followed by a legend with the times and line numbers of the operations.</summary>
+    /// <param name="bars">The operations. If there are more than 26, only the legend is written.</param>
     /// <param name="faults">The faults. The first eight within the time range of the bars are shown.</param>
     /// <param name="width">The width in columns. Labels are shortened to fit, down to one letter.</param>
-    /// <returns>Lines that end in line feeds.</returns>
+    /// <returns>The diagram as text, with a newline after each line.</returns>
     public static string Draw(IReadOnlyList<DiagramBar> bars, IEnumerable<HistoryEvent> faults, int width)
     {
         DiagramBar[] sorted = [.. bars.OrderBy(bar => bar.From).ThenBy(bar => bar.To)];
@@ -81,8 +81,8 @@ public static class TimeDiagram
         text.Append("  ").Append("faults".PadRight(margin)).AppendLine(new string(marks).TrimEnd());
     }
 
-    // Style 0 writes the whole label into the bar, 1 cuts it at twelve characters, 2 leaves only the letter of the list
-    // below.
+    // Style 0 writes the whole label into the bar. Style 1 truncates the label to twelve characters. Style 2 writes
+    // only the letter that identifies the bar in the legend.
     private static string Label(DiagramBar bar, int i, int style)
     {
         string letter = ((char)('a' + i)).ToString();
@@ -104,7 +104,7 @@ public static class TimeDiagram
             {
                 if (bars[i].To == time && bars[i].From < time) { column = Math.Max(column, columns[bars[i].From] + labels[i].Length + 1); }
 
-                // The diagram must be wide enough for the label of an open bar.
+                // The diagram must be wide enough for the label of a bar that has no end time.
                 if (bars[i].To == long.MaxValue && bars[i].From < time && time == times.Max) { column = Math.Max(column, columns[bars[i].From] + labels[i].Length - 3); }
             }
 

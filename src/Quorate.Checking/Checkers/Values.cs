@@ -6,7 +6,7 @@ namespace Quorate.Checking.Checkers;
 /// <summary>Helpers that compare and format values for the models.</summary>
 internal static class Values
 {
-    /// <summary>How "no value" is shown.</summary>
+    /// <summary>The text that is displayed for a null or missing value.</summary>
     public const string None = "nothing";
 
     /// <summary>
@@ -21,11 +21,11 @@ internal static class Values
         _ => value.GetRawText(),
     };
 
-    /// <summary>A count and its noun: "1 add", "1,234 adds".</summary>
+    /// <summary>Formats a count with its noun, such as "1 add" or "1,234 adds".</summary>
     public static string FormatCount(int count, string noun) =>
         string.Create(CultureInfo.InvariantCulture, $"{count:N0} {noun}{(count == 1 ? "" : "s")}");
 
-    /// <summary>The first few of a list: "3, 7, 9 and 12 more".</summary>
+    /// <summary>Formats the first items of a list and counts the rest, such as "3, 7, 9 and 12 more".</summary>
     public static string FormatList(IReadOnlyCollection<string> items, int maxItems = 10) =>
         string.Join(", ", items.Take(maxItems)) + (items.Count > maxItems ? $" and {items.Count - maxItems} more" : "");
 

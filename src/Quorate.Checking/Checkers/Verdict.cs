@@ -11,18 +11,19 @@ public enum VerdictKind
     /// <summary>The history violates the model.</summary>
     Violated,
 
-    /// <summary>The search reached its bound without a result.</summary>
+    /// <summary>The search reached its limit on explored states without a result.</summary>
     Undecided,
 }
 
 /// <summary>One violation of a model.</summary>
 /// <param name="Rule">The rule's name, such as "stale read".</param>
 /// <param name="Text">An explanation of what was observed and why it is illegal. It may have several lines.</param>
-/// <param name="Operations">The operations that show it.</param>
+/// <param name="Operations">The operations that demonstrate the violation.</param>
 public sealed record Violation(string Rule, string Text, IReadOnlyList<HistoryOperation> Operations)
 {
     /// <summary>
-    /// The sentence of the text that states the observation, or empty if the model does not provide it separately.
+    /// The sentence of <see cref="Text"/> that states what was observed, or empty if the model does not provide that
+    /// sentence separately.
     /// </summary>
     public string Sentence { get; init; } = "";
 }
@@ -42,7 +43,7 @@ public sealed record Verdict
     /// <summary>The number of distinct objects, such as registers, lists, locks or partitions.</summary>
     public required int Keys { get; init; }
 
-    /// <summary>The violations. The first is the one that <see cref="Explanation"/> shows.</summary>
+    /// <summary>The violations. <see cref="Explanation"/> shows the first violation.</summary>
     public IReadOnlyList<Violation> Violations { get; init; } = [];
 
     /// <summary>The reason why the check was inconclusive, or null.</summary>
@@ -57,7 +58,7 @@ public sealed record Verdict
     /// <summary>True if the history satisfies the model.</summary>
     public bool IsLegal => Kind == VerdictKind.Legal;
 
-    /// <summary>One line with the outcome and the figures.</summary>
+    /// <summary>A one-line summary with the outcome and the statistics.</summary>
     public string Summary => string.Create(
         CultureInfo.InvariantCulture,
         $"{Outcome}: {string.Join(", ", [Values.FormatCount(Operations, "operation"), Values.FormatCount(Keys, "key"), $"{UnknownCount:N0} unknown", .. Statistics])}; {Model}");
@@ -78,7 +79,9 @@ public sealed record Verdict
     };
 
     /// <summary>Throws unless the history is legal.</summary>
-    /// <exception cref="CheckFailedException">It is violated or undecided; the message is the explanation.</exception>
+    /// <exception cref="CheckFailedException">
+    /// The verdict is violated or undecided. The exception's message is <see cref="Explanation"/>.
+    /// </exception>
     public void ThrowIfNotLegal()
     {
         if (!IsLegal) { throw new CheckFailedException(Explanation); }

@@ -14,7 +14,7 @@ public enum SimIoKind
     /// <summary>A directory is listed.</summary>
     List,
 
-    /// <summary>A file is created. This kind and all later ones modify the disk.</summary>
+    /// <summary>A file is created. This kind and all kinds declared after it modify the disk.</summary>
     Create,
 
     /// <summary>Bytes are written.</summary>
@@ -45,38 +45,39 @@ public enum SimIoKind
     SyncDirectory,
 }
 
-/// <summary>One call that reached the disk.</summary>
+/// <summary>An I/O event: one file system call that the simulated disk counts, and that can be made to fail.</summary>
 /// <param name="Number">The event's sequence number, from 1.</param>
 /// <param name="Kind">The operation.</param>
 /// <param name="Path">The file or directory. For a rename, the old path.</param>
 /// <param name="Bytes">The size of a read or write, and otherwise 0.</param>
 public readonly record struct SimIo(long Number, SimIoKind Kind, string Path, int Bytes)
 {
-    /// <summary>True if the event can change what a crash leaves behind.</summary>
+    /// <summary>True if the event modifies the disk, and can therefore affect the state after a crash.</summary>
     public bool IsChange => Kind >= SimIoKind.Create;
 }
 
 /// <summary>
 /// A simulated power failure. All file system calls then fail until <see cref="SimDisk.Crash()"/> or
-/// <see cref="SimDisk.ExitProcess"/> restarts the disk. Product code must never catch it.
+/// <see cref="SimDisk.ExitProcess"/> restarts the disk. Production code must never catch this exception.
 /// </summary>
 public sealed class SimCrashException(string message) : Exception(message);
 
 /// <summary>What a crash did to the pending state, which is everything that was written but not synced.</summary>
 /// <param name="KeptSectors">Pending sectors that survived.</param>
 /// <param name="LostSectors">Pending sectors that were lost.</param>
-/// <param name="TornSectors">Pending sectors that were left half written or as garbage.</param>
+/// <param name="TornSectors">Pending sectors that were partially written or filled with garbage.</param>
 /// <param name="LostNames">Creations, deletions, renames and links that were undone.</param>
 public readonly record struct SimCrashReport(int KeptSectors, int LostSectors, int TornSectors, int LostNames);
 
 /// <summary>The probabilities with which unsynced state survives a crash.</summary>
-/// <param name="KeepPercent">Chance that a pending 512-byte sector, or length, survives.</param>
+/// <param name="KeepPercent">The probability that a pending 512-byte sector or a pending file length survives.</param>
 /// <param name="TearPercent">
-/// Chance that a pending sector is left half written or as garbage. The rest is dropped.
+/// The probability that a pending sector is partially written or filled with garbage. Sectors that are neither kept nor
+/// torn are lost.
 /// </param>
 /// <param name="KeepNamePercent">
-/// Chance that a pending create, delete, rename or link survives, along with all earlier changes to the same name. A
-/// rename is atomic.
+/// The probability that a pending create, delete, rename or link survives, along with all earlier changes to the same
+/// name. A rename is atomic.
 /// </param>
 public sealed record SimCrash(int KeepPercent, int TearPercent, int KeepNamePercent)
 {
@@ -87,8 +88,8 @@ public sealed record SimCrash(int KeepPercent, int TearPercent, int KeepNamePerc
     public static readonly SimCrash KeepAll = new(100, 0, 100);
 
     /// <summary>
-    /// Each sector and name is decided independently: 40 % of sectors survive, 20 % are torn, and 50 % of names
-    /// survive.
+    /// The outcome is chosen at random for each sector and each directory change: 40 % of sectors survive, 20 % are
+    /// torn, and 50 % of directory changes survive.
     /// </summary>
     public static readonly SimCrash Mixed = new(40, 20, 50);
 }
@@ -107,8 +108,8 @@ public sealed partial class SimDisk
     public long Changes { get; private set; }
 
     /// <summary>
-    /// The number of the modifying event, from 1, during which the power fails, or null. The event's effect stays
-    /// pending, a sync does not happen, and <see cref="SimCrashException"/> is thrown.
+    /// The value of <see cref="Changes"/> at which the power fails, or null. The effect of that event stays pending (if
+    /// the event is a sync, it has no effect), and the call throws <see cref="SimCrashException"/>.
     /// </summary>
     public long? CrashAtChange { get; set; }
 
@@ -116,8 +117,9 @@ public sealed partial class SimDisk
     public long? FailAtEvent { get; set; }
 
     /// <summary>
-    /// Called before every event. It returns the fault to inject, or null. A failed write stores half of its bytes.
-    /// After a failed sync, the file's pending bytes never become durable, although reads still return them.
+    /// Called before every event, and returns the fault to inject, or null. A failed write stores half of its bytes.
+    /// After a failed sync, the file's pending bytes are no longer marked for writeback, although reads still return
+    /// them.
     /// </summary>
     public Func<SimIo, DiskFault?>? Fault { get; set; }
 
@@ -127,13 +129,13 @@ public sealed partial class SimDisk
     /// </summary>
     public IDisposable SuspendFaults() => new InspectionScope(this);
 
-    /// <summary>The number of events that an injected fault or the quota has failed.</summary>
+    /// <summary>The number of events that failed because of an injected fault or the quota.</summary>
     public int InjectedFailures { get; private set; }
 
     /// <summary>The maximum total size of all files. Writes beyond it fail with <see cref="DiskFault.Full"/>.</summary>
     public long QuotaBytes { get; set; } = long.MaxValue;
 
-    /// <summary>Returns the total size of all linked files, counting each once.</summary>
+    /// <summary>Returns the total size of all files. A file with several hard links counts once.</summary>
     public long UsedBytes()
     {
         lock (_lock)
@@ -149,7 +151,7 @@ public sealed partial class SimDisk
     /// </summary>
     public bool IgnoresSyncs { get; set; }
 
-    /// <summary>Makes all writes so far durable. It is not an I/O event.</summary>
+    /// <summary>Makes all writes so far durable. The call does not count as an I/O event.</summary>
     public void WriteBack()
     {
         lock (_lock)
@@ -198,9 +200,7 @@ public sealed partial class SimDisk
     /// Simulates a power failure and restart. Open handles become invalid, and <see cref="CrashAtChange"/> and
     /// <see cref="FailAtEvent"/> are cleared.
     /// </summary>
-    /// <param name="random">
-    /// Decides the fate of each pending sector and name. Unused for probabilities of 0 or 100.
-    /// </param>
+    /// <param name="random">Chooses the outcome for each pending sector and directory change.</param>
     /// <param name="outcome">The survival probabilities, or null for <see cref="SimCrash.LoseUnsynced"/>.</param>
     public SimCrashReport Crash(Prng random, SimCrash? outcome = null)
     {
@@ -231,7 +231,7 @@ public sealed partial class SimDisk
         }
     }
 
-    /// <summary>Returns a file's contents as a reader sees them. It is not an I/O event.</summary>
+    /// <summary>Returns a file's contents as a reader sees them. The call does not count as an I/O event.</summary>
     public byte[] ReadAll(string path)
     {
         lock (_lock)
@@ -243,7 +243,9 @@ public sealed partial class SimDisk
         }
     }
 
-    /// <summary>Creates or replaces a durable file, and creates its directories. It is not an I/O event.</summary>
+    /// <summary>
+    /// Creates or replaces a durable file, and creates its parent directories. The call does not count as an I/O event.
+    /// </summary>
     public void Put(string path, ReadOnlySpan<byte> bytes)
     {
         lock (_lock)
@@ -266,24 +268,30 @@ public sealed partial class SimDisk
     }
 
     /// <summary>
-    /// Simulates bit rot: flips one bit in both the durable and the pending state. It is not an I/O event.
+    /// Simulates bit rot: flips one bit in both the durable and the pending state. The call does not count as an I/O
+    /// event.
     /// </summary>
     /// <param name="path">The file.</param>
-    /// <param name="bit">Eight times the byte's offset, plus 0 to 7 from the lowest bit.</param>
+    /// <param name="bit">
+    /// The bit offset: 8 times the byte offset, plus the bit's index (0 is least significant).
+    /// </param>
     public void FlipBit(string path, long bit)
     {
         lock (_lock) { FileAt(path).FlipBit(bit); }
     }
 
-    /// <summary>Flips one bit in the page cache only. Readers see it until they drop the cached range.</summary>
+    /// <summary>
+    /// Flips one bit in the page cache only. Reads return the flipped bit until <see cref="IFile.DropPageCache"/> drops
+    /// its range.
+    /// </summary>
     /// <param name="path">The file.</param>
-    /// <param name="bit">As in <see cref="FlipBit"/>.</param>
+    /// <param name="bit">The bit offset, as in <see cref="FlipBit"/>.</param>
     public void FlipCachedBit(string path, long bit)
     {
         lock (_lock) { FileAt(path).FlipInCache(bit); }
     }
 
-    /// <summary>Replaces the disk with an empty one. Open handles become invalid.</summary>
+    /// <summary>Erases all files and directories. Open handles become invalid.</summary>
     public void Erase()
     {
         lock (_lock)
@@ -296,7 +304,7 @@ public sealed partial class SimDisk
         }
     }
 
-    /// <summary>Replaces the disk with a copy of an image. Open handles become invalid.</summary>
+    /// <summary>Replaces the contents of this disk with a copy of another disk. Open handles become invalid.</summary>
     public void Restore(SimDisk image)
     {
         SimDirectoryNode copy = image.Clone()._root;
@@ -324,8 +332,8 @@ public sealed partial class SimDisk
     }
 
     /// <summary>
-    /// Returns the paths of all files, depth first, with each directory's names in ordinal order. It is not an I/O
-    /// event.
+    /// Returns the paths of all files, depth first, with each directory's names in ordinal order. The call does not
+    /// count as an I/O event.
     /// </summary>
     public IReadOnlyList<string> Files()
     {

@@ -2,8 +2,8 @@ using Quorate.Core;
 
 namespace Quorate.Checking.Disk;
 
-// Windows' file sharing rules. These errors occur in normal operation on Windows, so they do not count as injected
-// faults, and a node must tolerate them.
+// Simulates the file sharing rules of Windows. Sharing violations occur in normal operation on Windows, so they do not
+// count as injected faults, and a node must tolerate them.
 public sealed partial class SimDisk
 {
     private const int CallsPerScanFailure = 200;
@@ -15,7 +15,8 @@ public sealed partial class SimDisk
     public bool HasWindowsRules { get; init; }
 
     /// <summary>
-    /// If set, this generator makes one in 200 opens, renames and deletions fail, as if a virus scanner held the file.
+    /// If set, this random number generator makes one in 200 opens, renames and deletions fail, as if a virus scanner
+    /// had the file open.
     /// </summary>
     internal Prng? VirusScanner { get; set; }
 
@@ -32,7 +33,8 @@ public sealed partial class SimDisk
     {
         if (!HasWindowsRules || node is not SimDirectoryNode) { return; }
 
-        // A file counts if it was opened by a name in this directory, and is still there.
+        // An open file blocks the rename if it was opened through a path below this directory and is still linked
+        // there.
         SimFile[] opened = [.. _openFiles.Where(file => file.Path.StartsWith(path + "/", StringComparison.Ordinal))];
         Visit(node, [], descendant =>
         {

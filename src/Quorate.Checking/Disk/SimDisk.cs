@@ -7,10 +7,10 @@ namespace Quorate.Checking.Disk;
 /// plain in-memory file system for tests.
 /// </summary>
 /// <remarks>
-/// The disk tracks durable and pending state separately. Bytes are pending until their file is synced, and names until
-/// their directory is synced. A new directory is a name in its parent, and the root, "", always exists. Reads see the
-/// pending state. The disk is deterministic and thread-safe; with several threads, the numbering of I/O events depends
-/// on their scheduling.
+/// The disk tracks durable and pending state separately. Bytes are pending until their file is synced, and directory
+/// entries are pending until their directory is synced. A new directory is an entry in its parent. The root directory
+/// has the empty path and always exists. Reads see the pending state. The disk is deterministic and thread-safe; with
+/// several threads, the numbering of I/O events depends on thread scheduling.
 /// </remarks>
 public sealed partial class SimDisk : IFileSystem
 {
@@ -19,7 +19,7 @@ public sealed partial class SimDisk : IFileSystem
     private readonly List<NameChange> _pendingNames = [];
     private readonly List<SimFile> _openFiles = [];
 
-    /// <summary>An empty disk without faults.</summary>
+    /// <summary>Creates an empty disk without faults.</summary>
     public SimDisk()
         : this(new SimDirectoryNode())
     {
@@ -36,7 +36,7 @@ public sealed partial class SimDisk : IFileSystem
     /// <summary>Raised with the path, the offset and the bytes of a write that is about to happen.</summary>
     internal event Action<string, long, ReadOnlySpan<byte>>? Writing;
 
-    /// <summary>Paths of the files that are open, as they were opened.</summary>
+    /// <summary>The paths through which the currently open files were opened.</summary>
     public IReadOnlyList<string> OpenFiles
     {
         get { lock (_lock) { return [.. _openFiles.Select(static file => file.Path)]; } }
@@ -191,7 +191,8 @@ public sealed partial class SimDisk : IFileSystem
     }
 
     /// <summary>
-    /// Returns a file's synced contents, or null if a power failure could remove its name. It is not an I/O event.
+    /// Returns a file's synced contents, or null if the file does not exist or its directory entry is not durable. The
+    /// call does not count as an I/O event.
     /// </summary>
     internal byte[]? ReadSynced(string path)
     {
@@ -207,7 +208,9 @@ public sealed partial class SimDisk : IFileSystem
         }
     }
 
-    /// <summary>Removes a file from both the durable and the pending state. It is not an I/O event.</summary>
+    /// <summary>
+    /// Removes a file from both the durable and the pending state. The call does not count as an I/O event.
+    /// </summary>
     internal void LoseFile(string path)
     {
         lock (_lock)
@@ -290,8 +293,8 @@ public sealed partial class SimDisk : IFileSystem
             }
             catch (DiskException)
             {
-                // Linux marks the pages clean: a later sync "succeeds" and the bytes are gone (Rebello et al., ATC
-                // 2020).
+                // After a failed sync, Linux marks the pages clean. A later sync then succeeds without writing them,
+                // and the data is lost (Rebello et al., ATC 2020).
                 file.Node.ForgetPending();
                 throw;
             }
@@ -330,7 +333,7 @@ public sealed partial class SimDisk : IFileSystem
         if (!file.Writable) { throw DiskError(DiskFault.Failed, operation, file.Path, "it was opened for reading"); }
     }
 
-    // Makes a directory change visible. It stays pending until the directory is synced.
+    // Makes a directory change visible. The change stays pending until the directory is synced.
     private void ApplyPending(NameChange change)
     {
         change.ApplyTo(static directory => directory.Current);
@@ -354,7 +357,7 @@ public sealed partial class SimDisk : IFileSystem
     private SimDirectoryNode Directory(string operation, string path) =>
         Find(path) as SimDirectoryNode ?? throw DiskError(DiskFault.NotFound, operation, path);
 
-    // The directory that holds the last part of a path, and that part.
+    // Returns the parent directory of a path, and the last component of the path.
     private (SimDirectoryNode Directory, string Name) ResolveParent(string operation, string path)
     {
         string[] parts = SplitPath(path);

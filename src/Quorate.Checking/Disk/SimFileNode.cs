@@ -7,22 +7,23 @@ namespace Quorate.Checking.Disk;
 /// the pending (written but not synced) sectors that a crash may keep or lose.
 /// </summary>
 /// <remarks>
-/// The two versions share pages by copy-on-write. A page of zeros is null, so a large zero-filled file needs almost no
-/// memory.
+/// The two versions share pages by copy-on-write. A null page reads as zeros. A page is null if it was never written,
+/// or if a single write filled the whole page with zeros, so a large zero-filled file needs almost no memory.
 /// </remarks>
 internal sealed class SimFileNode : Inode
 {
     private const int PageBytes = 4096;
     private const int SectorBytes = 512;
 
-    private readonly SortedDictionary<int, byte> _pending = []; // Page number -> one bit for each of its eight sectors.
+    // Maps a page number to a bit mask of the page's pending sectors.
+    private readonly SortedDictionary<int, byte> _pending = [];
     private List<byte[]?> _current = [];
     private List<byte[]?> _durable = [];
     private long _durableLength;
 
     public long Length { get; private set; }
 
-    private readonly SortedSet<long> _flippedInCache = []; // The bits that are flipped in the page cache only.
+    private readonly SortedSet<long> _flippedInCache = []; // The offsets of bits flipped only in the page cache.
 
     public int Read(long offset, Span<byte> buffer)
     {
@@ -130,7 +131,10 @@ internal sealed class SimFileNode : Inode
         _pending.Clear();
     }
 
-    /// <summary>After a failed sync: readers still see the bytes, but no later sync will write them.</summary>
+    /// <summary>
+    /// Called after a failed sync. Marks all pages clean: readers still see the unsynced bytes, but a later sync does
+    /// not write them unless their page is written again.
+    /// </summary>
     public void ForgetPending() => _pending.Clear();
 
     // Applies a crash to the file, and adds the outcome to the report.
@@ -233,7 +237,8 @@ internal sealed class SimFileNode : Inode
         _pending[pageNumber] = (byte)(_pending.GetValueOrDefault(pageNumber) | sectors);
     }
 
-    // Chooses the length that survives: the current one, the durable one, or, if the file grew, one in between.
+    // Chooses the file length after a crash: the current length, the durable length, or, if the file grew, a length
+    // between the two.
     private long LengthAfterCrash(Prng random, SimCrash outcome)
     {
         if (Length == _durableLength || outcome.KeepPercent >= 100) { return Length; }

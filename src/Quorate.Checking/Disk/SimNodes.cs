@@ -6,7 +6,8 @@ namespace Quorate.Checking.Disk;
 internal abstract class Inode
 {
     /// <summary>
-    /// Makes a deep copy. <paramref name="copies"/> records the copied nodes, which preserves hard links.
+    /// Makes a deep copy. <paramref name="copies"/> maps each inode that is already copied to its copy, so that hard
+    /// links are preserved.
     /// </summary>
     public abstract Inode Copy(Dictionary<Inode, Inode> copies);
 }
@@ -32,7 +33,8 @@ internal sealed class SimDirectoryNode : Inode
 }
 
 /// <summary>
-/// A change to directory entries. A create or link has no From, a delete has no To, and a rename has both.
+/// A change to directory entries. <see cref="From"/> is null for a create or a link, <see cref="To"/> is null for a
+/// delete, and both are set for a rename.
 /// </summary>
 internal sealed record NameChange(SimDirectoryNode? From, string FromName, SimDirectoryNode? To, string ToName, Inode Node)
 {

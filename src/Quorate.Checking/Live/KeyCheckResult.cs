@@ -4,9 +4,9 @@ using Quorate.Checking.Checkers;
 namespace Quorate.Checking.Live;
 
 /// <summary>The result of checking a set of keys for linearizability.</summary>
-/// <param name="Answered">The number of answered operations that were checked.</param>
+/// <param name="Answered">The number of successful operations that were checked.</param>
 /// <param name="Unknown">The number of operations with an unknown outcome.</param>
-/// <param name="IsUndecided">True if a search reached its bound.</param>
+/// <param name="IsUndecided">True if a linearization search reached its limit on explored states.</param>
 internal readonly record struct KeyCheckResult(int Answered, int Unknown, bool IsUndecided)
 {
     /// <summary>Combines two results.</summary>
@@ -42,8 +42,8 @@ internal readonly record struct KeyCheckResult(int Answered, int Unknown, bool I
     }
 
     /// <summary>
-    /// Returns the simplest counterexample among the first few keys. It prefers few operations, and a stale value to a
-    /// missing one.
+    /// Returns the simplest counterexample among the earliest failing keys (at most eight). It prefers a counterexample
+    /// with few operations, and prefers a read of a stale value to a read that found no value.
     /// </summary>
     /// <param name="failing">The operations of each key that is not linearizable.</param>
     /// <param name="faults">The faults injected during the run.</param>

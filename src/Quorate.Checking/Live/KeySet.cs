@@ -1,14 +1,15 @@
 namespace Quorate.Checking.Live;
 
 /// <summary>
-/// Ten keys that the generated workload (<see cref="LoadPlan"/>) used during the same period, and all operations on
-/// them. <see cref="LiveChecker"/> checks each such set for linearizability on its own, and its lock guards the set.
+/// Ten keys that the generated workload (<see cref="LoadPlan"/>) used at the same time, and all operations on those
+/// keys. <see cref="LiveChecker"/> checks each key set for linearizability independently. The state lock of the checker
+/// guards this object.
 /// </summary>
 internal sealed class KeySet
 {
     private readonly List<LoadOperation> _operations = [];
 
-    // For each key: the revisions of acknowledged writes in increasing order, with the time of the acknowledgement.
+    // For each key: the revisions of its acknowledged writes in increasing order, each with its acknowledgement time.
     private readonly List<(long Revision, long At)>[] _acknowledged = [.. Enumerable.Range(0, LoadPlan.KeysPerSet).Select(static _ => new List<(long, long)>())];
     private int _checkedChanges;
     private int _inFlight;
@@ -45,8 +46,8 @@ internal sealed class KeySet
 
     /// <summary>Records a completion.</summary>
     /// <returns>
-    /// For a stale eventual read, how many microseconds its value had been outdated at the time of the request.
-    /// Otherwise 0.
+    /// For an eventually consistent read that returned a stale value: how long that value had been stale when the read
+    /// was sent, in microseconds. Otherwise 0.
     /// </returns>
     public long Complete(LoadOperation operation, in LoadResponse answer, long now)
     {
@@ -71,7 +72,8 @@ internal sealed class KeySet
     public LoadOperation[] Snapshot() => [.. _operations.Select(static operation => operation.Response.Outcome == LoadOutcome.Open ? operation.Copy() : operation)];
 
     /// <summary>
-    /// Stores the result of checking a snapshot that was taken at this value of <see cref="Changes"/>.
+    /// Stores the result of checking a snapshot. <paramref name="changes"/> is the value that <see cref="Changes"/> had
+    /// when the snapshot was taken.
     /// </summary>
     public void SetResult(int changes, KeyCheckResult result)
     {

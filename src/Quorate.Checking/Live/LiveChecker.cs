@@ -6,14 +6,15 @@ using Quorate.Checking.Checkers;
 namespace Quorate.Checking.Live;
 
 /// <summary>
-/// Checks a running workload (the load) for linearizability, for the dashboard of the lab, Quorate's interactive
-/// fault-injection tool. The load reports each request before sending it and each response after receiving it, and
-/// calls <see cref="Check"/> once a second. Times are microseconds since the start of the run. Thread-safe.
+/// Checks a running workload for linearizability. The results appear on the dashboard of the lab, Quorate's interactive
+/// fault-injection tool. The workload reports each request before sending it and each response after receiving it, and
+/// calls <see cref="Check"/> periodically. Times are microseconds since the start of the run. Thread-safe.
 /// </summary>
 /// <param name="faults">Returns the faults injected so far, for diagrams and histories.</param>
 public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
 {
-    // About 100 MB. Older operations are discarded once they are checked.
+    // The number of operations to retain, which take about 100 MB. Older operations are discarded once they are
+    // checked.
     private const int MaxRetained = 1_000_000;
 
     private readonly Lock _checkLock = new();
@@ -70,7 +71,7 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
             int number = request.Key / LoadPlan.KeysPerSet;
             if (!_sets.TryGetValue(number, out KeySet? set))
             {
-                // The history of discarded keys is gone, so their final reads are not checked.
+                // A final read finds no key set if the history of its key was discarded. Such a read is not checked.
                 set = new();
                 if (!request.IsFinalRead) { _sets.Add(number, set); }
             }
@@ -103,7 +104,7 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
         }
     }
 
-    /// <summary>Records that the load has paused.</summary>
+    /// <summary>Records that the workload has paused.</summary>
     public void RecordPause(long now)
     {
         lock (_stateLock) { _statistics.RecordPause(now); }
@@ -111,9 +112,10 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
 
     /// <summary>
     /// Returns the keys that need a final read (<see cref="LoadPlan.QueueFinalReads"/>), and resets the count of final
-    /// reads. The load reads these keys after all faults are healed and at the end of the run, to reveal lost writes.
+    /// reads. To reveal lost writes, the workload reads these keys after all faults are healed and at the end of the
+    /// run.
     /// </summary>
-    /// <param name="firstKey">Keys below this number are left out, because the load has deleted them.</param>
+    /// <param name="firstKey">Keys below this number are omitted, because the workload has deleted them.</param>
     public ImmutableArray<int> BeginFinalReads(int firstKey = 0)
     {
         lock (_stateLock)
@@ -171,7 +173,10 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
         return ToJson(sum, failing.Count == 0 ? null : KeyCheckResult.Explain(failing, faults()));
     }
 
-    /// <summary>Discards all state. Later requests must use new keys (<see cref="LoadPlan.ChangeKeys"/>).</summary>
+    /// <summary>
+    /// Discards the recorded operations and the verdict, but keeps the workload statistics. Later requests must use new
+    /// keys (<see cref="LoadPlan.ChangeKeys"/>).
+    /// </summary>
     public void Reset()
     {
         lock (_checkLock)
@@ -204,16 +209,19 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
     }
 
     /// <summary>Writes the history for <c>quorate check</c>.</summary>
-    /// <param name="stream">The destination, which is closed afterwards.</param>
+    /// <param name="stream">The destination stream, which this method closes.</param>
     /// <param name="metadata">Metadata about the run.</param>
-    /// <param name="withEventualReads">True to include eventual reads, which are then checked like the others.</param>
+    /// <param name="withEventualReads">
+    /// True to include eventually consistent reads, which <c>quorate check</c> then treats as linearizable reads.
+    /// </param>
     public void WriteHistory(Stream stream, JsonObject metadata, bool withEventualReads)
     {
         List<LoadOperation> operations;
         lock (_stateLock) { operations = [.. _sets.Values.SelectMany(static set => set.Snapshot())]; }
         if (!withEventualReads) { operations.RemoveAll(static operation => operation.Request.Kind == LoadKind.Eventual); }
 
-        // Final reads come much later than their key set, and each process's events must be in time order.
+        // Final reads occur much later than the other operations of their key set. Sort the operations, because the
+        // events of each process must be in time order.
         operations.Sort(static (a, b) => a.Invoked.CompareTo(b.Invoked));
         using var writer = new HistoryWriter(stream, Models.Register.Name, metadata);
         foreach (HistoryEvent line in faults().SelectMany(static fault => fault.ToHistory())) { writer.Write(line); }
@@ -241,7 +249,8 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
     private KeyCheckResult TotalResult() =>
         _sets.Values.Aggregate(_discardedResult, static (sum, set) => sum + set.Result);
 
-    // Discards the oldest key sets once they are settled. The newest two may still receive requests.
+    // Discards the oldest key sets once they are fully checked. The two newest sets are kept, because they may still
+    // receive requests.
     private void DiscardOldSets()
     {
         while (_retained > MaxRetained && _sets.Count > 2 && _sets.First() is { Value.IsFullyChecked: true } oldest)

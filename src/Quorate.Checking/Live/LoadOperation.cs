@@ -19,9 +19,11 @@ public enum LoadOutcome
     Unknown,
 }
 
-/// <summary>The response to a request of the load.</summary>
+/// <summary>The response to a request of the workload.</summary>
 /// <param name="Outcome">The outcome.</param>
-/// <param name="Value">The value that a read returned: 0 for none, or -1 for a value that the load never wrote.</param>
+/// <param name="Value">
+/// The value that a read returned: 0 if the key has no value, or -1 for a value that the workload never wrote.
+/// </param>
 /// <param name="Revision">The revision of the write, or of the value that was read. 0 if there is none.</param>
 public readonly record struct LoadResponse(LoadOutcome Outcome, int Value = 0, long Revision = 0);
 
@@ -66,7 +68,8 @@ public sealed class LoadOperation
     internal LoadOperation Copy() => (LoadOperation)MemberwiseClone();
 
     /// <summary>
-    /// Converts the operation for the register checker. Returns null if it does not constrain the key.
+    /// Converts the operation for the register checker. Returns null for a rejected request and for an unanswered read,
+    /// because neither constrains the value of the key.
     /// </summary>
     internal RegisterOperation? ToRegister()
     {

@@ -16,20 +16,20 @@ public enum LoadKind
     Eventual,
 }
 
-/// <summary>A request of the load.</summary>
+/// <summary>A request of the workload.</summary>
 /// <param name="Client">The client's number, from 0.</param>
 /// <param name="Key">The key's number. <see cref="LoadPlan.NameOf"/> returns its name.</param>
 /// <param name="Kind">The type of the request.</param>
-/// <param name="Value">For a write, a unique value from 1. For a read, 0.</param>
+/// <param name="Value">For a write, a unique positive value. For a read, 0.</param>
 /// <param name="IsFinalRead">
 /// True for the final read of a key that is no longer in use, which checks that acknowledged writes survived.
 /// </param>
 public readonly record struct LoadRequest(int Client, int Key, LoadKind Kind, int Value = 0, bool IsFinalRead = false);
 
 /// <summary>
-/// Generates the requests of the lab, Quorate's interactive fault-injection tool, for both real and simulated clusters.
-/// It uses ten keys at a time, and switches to new ones every five seconds. Linearizability is local (Herlihy and Wing,
-/// 1990), so short histories per key suffice to check a long run. Not thread-safe.
+/// Generates the workload of the lab, Quorate's interactive fault-injection tool, for both real and simulated clusters.
+/// The workload uses ten keys at a time, and switches to new keys every five seconds. Linearizability is compositional
+/// (Herlihy and Wing, 1990), so checking the short history of each key suffices to check a long run. Not thread-safe.
 /// </summary>
 /// <param name="random">The source of all random choices.</param>
 public sealed class LoadPlan(Prng random)
@@ -41,7 +41,8 @@ public sealed class LoadPlan(Prng random)
     public const long KeySetMicros = 5_000_000;
 
     /// <summary>
-    /// The client timeout, in microseconds. A server takes up to seven seconds to report an unknown outcome itself.
+    /// The client-side timeout, in microseconds. Clients do not wait for the server's own timeout, which can take
+    /// several seconds.
     /// </summary>
     public const long TimeoutMicros = 1_000_000;
 
@@ -50,7 +51,7 @@ public sealed class LoadPlan(Prng random)
     private long _keySetEnd;
     private int _lastValue;
 
-    /// <summary>True while final reads are queued. They are sent even if the load is off.</summary>
+    /// <summary>True while final reads are queued. Final reads are sent even if the workload is turned off.</summary>
     public bool HasFinalReads => _finalReads.Count > 0;
 
     /// <summary>The name of a key in histories.</summary>
@@ -80,7 +81,10 @@ public sealed class LoadPlan(Prng random)
             : new(client, key, settings.HasEventualReads ? LoadKind.Eventual : LoadKind.Linearizable);
     }
 
-    /// <summary>Returns the time of a client's next request, provided that the previous one has completed.</summary>
+    /// <summary>
+    /// Returns the time at which a client should send its next request. The client must also wait until its previous
+    /// request has completed.
+    /// </summary>
     /// <param name="settings">The current settings.</param>
     /// <param name="previous">The time of the client's previous request.</param>
     public long NextRequestTime(LoadSettings settings, long previous)
@@ -95,7 +99,9 @@ public sealed class LoadPlan(Prng random)
         foreach (int key in keys) { _finalReads.Enqueue(key); }
     }
 
-    /// <summary>Switches to new keys and drops the queued final reads, for a reset <see cref="LiveChecker"/>.</summary>
+    /// <summary>
+    /// Switches to new keys and drops the queued final reads. Call it after <see cref="LiveChecker.Reset"/>.
+    /// </summary>
     public void ChangeKeys()
     {
         _keySetEnd = 0;

@@ -4,8 +4,8 @@ using System.Text.Json.Nodes;
 namespace Quorate.Checking.Live;
 
 /// <summary>
-/// The settings of the workload of the lab, Quorate's interactive fault-injection tool. The dashboard and files use the
-/// same JSON form.
+/// The settings of the workload of the lab, Quorate's interactive fault-injection tool. The dashboard and the lab's
+/// files represent the settings in the same JSON format.
 /// </summary>
 public sealed record LoadSettings
 {
@@ -18,7 +18,7 @@ public sealed record LoadSettings
     /// <summary>True while the clients send requests.</summary>
     public bool IsOn { get; init; }
 
-    /// <summary>The number of clients, each with one request in flight. Default: 8.</summary>
+    /// <summary>The number of clients. Each client has at most one request in flight. Default: 8.</summary>
     public int Clients { get; init; } = 8;
 
     /// <summary>The target number of requests per second for each client. Default: 50.</summary>
@@ -32,8 +32,8 @@ public sealed record LoadSettings
 
     /// <summary>
     /// Returns the target node of a request, or <see cref="AnyNode"/>. Final reads
-    /// (<see cref="LoadRequest.IsFinalRead"/>) go to any node. So do writes if reads are eventually consistent: an
-    /// isolated target would block the writes, and no read could become stale.
+    /// (<see cref="LoadRequest.IsFinalRead"/>) go to any node. If reads are eventually consistent, writes also go to
+    /// any node. Otherwise a partitioned target node would block all writes, and no read could return a stale value.
     /// </summary>
     public string NodeFor(in LoadRequest request) => request.IsFinalRead || (HasEventualReads && request.Kind == LoadKind.Write) ? AnyNode : TargetNode;
 

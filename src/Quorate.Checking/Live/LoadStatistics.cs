@@ -5,8 +5,8 @@ namespace Quorate.Checking.Live;
 
 /// <summary>
 /// The statistics of a generated workload, for the dashboard: counts, latencies, each node's outcomes in the last
-/// minute, and availability gaps. A gap is a period of at least 300 ms in which writes or linearizable reads were
-/// waiting and none succeeded. If a write is waiting, only a successful write ends the gap. The lock of
+/// minute, and availability gaps. A gap is an interval of at least 300 ms in which writes or linearizable reads were
+/// waiting and none succeeded. If a write is waiting, only a successful write ends the gap. The state lock of
 /// <see cref="LiveChecker"/> guards this object.
 /// </summary>
 internal sealed class LoadStatistics
@@ -23,13 +23,16 @@ internal sealed class LoadStatistics
     private readonly SortedDictionary<int, (long From, long To)> _gaps = [];
     private int _lastGapId;
     private int _writesInFlight;
-    private bool _gapHasWrite; // True if a write is among the waiting requests. A read then does not end the gap.
-    private long _waitingSince = -1; // When requests began to wait for the leader without success, or -1.
+
+    // True if a write is among the waiting requests. A successful read then does not end the gap.
+    private bool _gapHasWrite;
+    private long _waitingSince = -1; // The time since which requests have waited without any success, or -1.
 
     /// <summary>Records a request.</summary>
     public void RecordRequest(LoadKind kind, long now)
     {
-        // Linearizable reads count too: during an election, all clients may be waiting for one, and send no write.
+        // Linearizable reads can start a gap too: during an election, every client may be waiting for such a read, so
+        // that no client sends a write.
         if (kind == LoadKind.Eventual) { return; }
         if (_waitingSince < 0) { _waitingSince = now; }
         if (kind != LoadKind.Write) { return; }
@@ -61,7 +64,7 @@ internal sealed class LoadStatistics
         if (outcome == LoadOutcome.Ok) { EndGap(now, _writesInFlight > 0 ? now : -1); }
     }
 
-    /// <summary>Ends any open gap, because the load has paused.</summary>
+    /// <summary>Ends the current gap, if any, because the workload has paused.</summary>
     public void RecordPause(long now) => EndGap(now, -1);
 
     /// <summary>Returns the <c>load</c> field of the JSON document that the dashboard renders.</summary>
@@ -100,7 +103,7 @@ internal sealed class LoadStatistics
 
     private sealed class KindStatistics
     {
-        private readonly long[] _latencies = new long[1000]; // The latest latencies, in microseconds.
+        private readonly long[] _latencies = new long[1000]; // A ring buffer of recent latencies, in microseconds.
         private long _ok;
         private long _refused;
         private long _unknown;

@@ -11,7 +11,9 @@ internal static class ViolationPicture
 {
     /// <summary>Returns the <c>picture</c> field of a verdict.</summary>
     /// <param name="violation">A violation of a register whose values are unique.</param>
-    /// <param name="faults">The faults. Those that overlap the operations are drawn.</param>
+    /// <param name="faults">
+    /// The injected faults. Only faults that overlap the time range of the operations are drawn.
+    /// </param>
     public static JsonObject ToJson(Violation violation, IReadOnlyList<LoadFault> faults)
     {
         HistoryOperation[] operations = [.. violation.Operations.OrderBy(static operation => operation.Invoked)];
@@ -81,7 +83,8 @@ internal static class ViolationPicture
         return (operations[^1], []);
     }
 
-    // Returns an operation on the first value that ended before an operation on the second began, or null.
+    // Returns an operation on the first value and an operation on the second value, such that the first operation ended
+    // before the second operation began. Returns null if there is no such pair.
     private static (HistoryOperation Earlier, HistoryOperation Later)? FindPrecedingPair(
         IGrouping<string, HistoryOperation> firstValue, IGrouping<string, HistoryOperation> secondValue)
     {

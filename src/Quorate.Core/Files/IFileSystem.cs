@@ -27,14 +27,15 @@ public interface IFileSystem
 {
     /// <summary>
     /// True if small reads often wait for the disk, so that <see cref="IFile.Prefetch"/> is worthwhile. False while
-    /// nearly all of them hit the page cache, and on platforms that cannot prefetch.
+    /// nearly all small reads hit the page cache, and on platforms that cannot prefetch.
     /// </summary>
     bool BenefitsFromPrefetch => true;
 
     /// <summary>
-    /// True if user data is encrypted. The log and manifests must then use <see cref="NewCipher"/>. Other files are
-    /// encrypted transparently. They are append-only, and cannot be written after their first sync. A read of a damaged
-    /// range fills the buffer up to the damage, and then throws <see cref="CorruptFileException"/> with that offset.
+    /// True if user data is encrypted. The write-ahead log and the manifests must then encrypt their records with
+    /// <see cref="NewCipher"/>. Other files are encrypted transparently; such files are append-only, and cannot be
+    /// written after their first sync. A read of a corrupt range fills the buffer up to the corruption, and then throws
+    /// <see cref="CorruptFileException"/> with the offset of the corruption.
     /// </summary>
     bool IsEncrypted => false;
 
@@ -42,7 +43,9 @@ public interface IFileSystem
     IRecordCipher? NewCipher(RecordFile file) => null;
 
     /// <summary>Opens or creates a file.</summary>
-    /// <exception cref="DiskException">With <see cref="DiskFault.NotFound"/> if it must exist and does not.</exception>
+    /// <exception cref="DiskException">
+    /// The fault is <see cref="DiskFault.NotFound"/> if the mode requires an existing file and the file is missing.
+    /// </exception>
     IFile Open(string path, OpenMode mode);
 
     /// <summary>True if a file or directory of that name exists.</summary>
@@ -65,7 +68,7 @@ public interface IFileSystem
 
     /// <summary>Creates a hard link.</summary>
     /// <exception cref="DiskException">
-    /// With <see cref="DiskFault.CannotLink"/> if the file must be copied instead.
+    /// The fault is <see cref="DiskFault.CannotLink"/> if the file must be copied instead.
     /// </exception>
     void HardLink(string existing, string added);
 
@@ -106,7 +109,7 @@ public interface IFile : IDisposable
     void SetLength(long length);
 
     /// <summary>Extends an empty file with zeros and reserves its space, without writing to it.</summary>
-    /// <returns>False if that did not succeed. The caller must then write the zeros.</returns>
+    /// <returns>False if the allocation did not succeed. The caller must then write the zeros itself.</returns>
     bool TryAllocate(long length) => false;
 
     /// <summary>Makes all writes to this file durable (fdatasync).</summary>
@@ -169,8 +172,8 @@ public sealed class DiskException : IOException
 }
 
 /// <summary>
-/// Durable data does not read back as it was written. Readers throw this instead of returning corrupt data. A dump (a
-/// logical backup) continues past it only if the operator passes <c>--skip-damaged</c>.
+/// Stored data is corrupt. Readers throw this exception instead of returning corrupt data. A dump (a logical backup)
+/// continues past the corruption only if the operator passes <c>--skip-damaged</c>.
 /// </summary>
 public sealed class CorruptFileException : IOException
 {
@@ -187,8 +190,8 @@ public sealed class CorruptFileException : IOException
     public string FilePath { get; }
 
     /// <summary>
-    /// Describes the data that a dump or backup could not read, or null. It may contain a user's key, so it is not part
-    /// of the exception's message.
+    /// Describes the data that a dump or backup could not read, or null. The description may contain a user's key, so
+    /// it is not part of the exception's message.
     /// </summary>
     public string? LostData { get; init; }
 

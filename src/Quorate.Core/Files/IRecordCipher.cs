@@ -1,8 +1,8 @@
 namespace Quorate.Core;
 
 /// <summary>
-/// The types of files that are overwritten in place. They are encrypted per record, while other files are encrypted per
-/// page.
+/// The types of files that are overwritten in place. These files are encrypted per record, while other files are
+/// encrypted per page.
 /// </summary>
 public enum RecordFile
 {
@@ -14,12 +14,15 @@ public enum RecordFile
 }
 
 /// <summary>
-/// Authenticated encryption of single records. Each stored record names its key and has a random nonce, so overwriting
-/// a record does not reuse a nonce. Used by one thread at a time.
+/// Authenticated encryption of single records. Each stored record identifies its encryption key and has a random nonce,
+/// so overwriting a record does not reuse a nonce. Not thread-safe.
 /// </summary>
 public interface IRecordCipher : IDisposable
 {
-    /// <summary>The bytes in front of a record's ciphertext, which is as long as its plaintext.</summary>
+    /// <summary>
+    /// The size in bytes of the header that precedes a record's ciphertext. The ciphertext has the same length as the
+    /// plaintext.
+    /// </summary>
     const int Overhead = 64;
 
     /// <summary>Encrypts a record.</summary>
@@ -27,12 +30,19 @@ public interface IRecordCipher : IDisposable
     /// <param name="context">
     /// Associated data, which is authenticated but not stored. It binds the record to its position.
     /// </param>
-    /// <param name="stored">Receives the result, which is <see cref="Overhead"/> bytes longer.</param>
+    /// <param name="stored">
+    /// Receives the encrypted record, which is <see cref="Overhead"/> bytes longer than the plaintext.
+    /// </param>
     void Encrypt(ReadOnlySpan<byte> plain, ReadOnlySpan<byte> context, Span<byte> stored);
 
-    /// <summary>Decrypts a record. Returns false if it was changed, or has another context or an unknown key.</summary>
+    /// <summary>
+    /// Decrypts a record. Returns false if the record was modified, or was encrypted with a different context or an
+    /// unknown key.
+    /// </summary>
     /// <param name="stored">The result of <see cref="Encrypt"/>.</param>
-    /// <param name="context">The context that it was encrypted with.</param>
-    /// <param name="plain">Receives the record, which is <see cref="Overhead"/> bytes shorter.</param>
+    /// <param name="context">The associated data with which the record was encrypted.</param>
+    /// <param name="plain">
+    /// Receives the plaintext, which is <see cref="Overhead"/> bytes shorter than the stored record.
+    /// </param>
     bool TryDecrypt(ReadOnlySpan<byte> stored, ReadOnlySpan<byte> context, Span<byte> plain);
 }

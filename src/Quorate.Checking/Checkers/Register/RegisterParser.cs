@@ -58,7 +58,7 @@ internal sealed class RegisterParser
     }
 
     /// <summary>Returns the expected and the new value of a compare-and-set.</summary>
-    /// <exception cref="HistoryException">The event does not have exactly two values.</exception>
+    /// <exception cref="HistoryException">The value of the event is not an array of exactly two elements.</exception>
     public static (JsonElement Expected, JsonElement Value) CasArguments(HistoryEvent cas) =>
         cas.Value is { ValueKind: JsonValueKind.Array } pair && pair.GetArrayLength() == 2
             ? (pair[0], pair[1])

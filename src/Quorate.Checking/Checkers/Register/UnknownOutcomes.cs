@@ -1,15 +1,15 @@
 namespace Quorate.Checking.Checkers;
 
 /// <summary>
-/// Resolves the operations of unknown outcome (unanswered ones) when all written values are unique. An operation that
-/// observed a value proves that the value was written before that operation returned. A write that was never observed
-/// can be dropped.
+/// Resolves the operations whose outcome is unknown because they received no response. All written values must be
+/// unique. An operation that observed a value proves that the value was written before that operation returned. An
+/// unanswered write whose value was never observed can be dropped.
 /// </summary>
 internal static class UnknownOutcomes
 {
     /// <summary>
-    /// Returns the answered operations except failed compare-and-sets, plus the unanswered ones that were observed,
-    /// with an inferred return time.
+    /// Returns the answered operations, except compare-and-sets whose comparison failed, and the unanswered operations
+    /// whose written value was observed. Each unanswered operation in the result has an inferred return time.
     /// </summary>
     public static RegisterOperation[] Resolve(IReadOnlyList<RegisterOperation> operations)
     {
@@ -22,7 +22,7 @@ internal static class UnknownOutcomes
         RegisterOperation[] answered = [.. operations.Where(o => !o.IsUnknown && o.Kind != RegisterKind.Mismatch)];
         if (unknown.Count == 0) { return answered; }
 
-        // For each observed value of an unanswered write: the earliest return of an observer.
+        // Maps the value of an unanswered write to the earliest return time of an operation that observed the value.
         var firstObservedAt = new Dictionary<int, long>();
         foreach (RegisterOperation o in answered)
         {
@@ -34,8 +34,8 @@ internal static class UnknownOutcomes
             ? o with { Kind = RegisterKind.Swap, Returned = seen.Value }
             : o with { Returned = seen.Value })];
 
-        // A compare-and-set whose new value was observed has succeeded, so it observed its expected value, whose write
-        // may be unanswered too.
+        // A compare-and-set whose new value was observed has succeeded. It therefore observed its expected value, which
+        // may also come from an unanswered write.
         void MarkObserved(int value, long observedAt)
         {
             while (unknown.TryGetValue(value, out RegisterOperation? writer) && (!firstObservedAt.TryGetValue(value, out long known) || observedAt < known))

@@ -5,20 +5,21 @@ namespace Quorate.Checking.Checkers;
 /// "Testing shared memories" (1997), extended to chains of compare-and-sets.
 /// </summary>
 /// <remarks>
-/// A block is a set of operations that must be contiguous: an unconditional write, the reads of its value, the
-/// successful compare-and-set (swap) that replaced it, the reads of the new value, and so on. Its internal order is
-/// fixed. Block A must precede block B if and only if A's earliest return is before B's latest call.
+/// A block is a sequence of operations that must be contiguous in the linearization: an unconditional write, the reads
+/// of its value, the successful compare-and-set (swap) that replaced the value, the reads of the new value, and so on.
+/// The order within a block is fixed. Block A must precede block B if and only if A's earliest return is before B's
+/// latest call.
 ///
-/// A block's zone is the interval between those two times. It is forward if the return comes first, and backward
-/// otherwise. Any cycle of constraints contains a cycle of two blocks. A linearization therefore exists if and only if
-/// no two forward zones overlap and no backward zone lies inside a forward zone.
+/// A block's zone is the interval between the block's earliest return and its latest call. The zone is forward if the
+/// return comes first, and backward otherwise. Any cycle of constraints contains a cycle of two blocks. A linearization
+/// therefore exists if and only if no two forward zones overlap and no backward zone lies inside a forward zone.
 /// </remarks>
 internal static class Zones
 {
     /// <summary>Returns a linearization, or null if there is none.</summary>
     /// <param name="operations">
-    /// Reads, writes and swaps, all with a return time. No value may be written twice, and
-    /// <see cref="RegisterOperation.NoValue"/> never.
+    /// Reads, writes and swaps, all with a return time. No value may be written twice, and no operation may write
+    /// <see cref="RegisterOperation.NoValue"/>.
     /// </param>
     public static RegisterOperation[]? FindOrder(RegisterOperation[] operations)
     {
@@ -66,8 +67,8 @@ internal static class Zones
         // Any remaining operation observed a value that was never written, or belongs to a cycle of swaps.
         return placed == operations.Length ? blocks : null;
 
-        // Extends the block with the reads of a value, the swap that replaced it, and so on, and then stores the block.
-        // Returns false if that order contradicts real time.
+        // Extends the block with the reads of a value, the swap that replaced the value, and so on, and then stores the
+        // block. Returns false if that order contradicts the real-time order.
         bool TryAddChain(Block block, int value)
         {
             while (true)
@@ -106,8 +107,8 @@ internal static class Zones
 
         public long MaxCall { get; private set; } = -1;
 
-        // Appends operations that must follow all earlier ones in the block. Returns false if one of them returned
-        // before an earlier one was called.
+        // Appends operations that must follow all operations already in the block. Returns false if a new operation
+        // returned before an operation already in the block was called.
         public bool TryAppend(IEnumerable<RegisterOperation> stage)
         {
             long callsBefore = MaxCall;

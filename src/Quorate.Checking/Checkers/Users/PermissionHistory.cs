@@ -4,8 +4,8 @@ namespace Quorate.Checking.Checkers;
 
 /// <summary>
 /// Checks the history of one user's permission for one group of keys. The operations <c>allow</c> and <c>forbid</c>
-/// grant and revoke the permission. <c>write</c> and <c>look</c> (a read) need it. <c>final</c> is a read at the end of
-/// the run, which returns the value and revision of every write that took effect.
+/// grant and revoke the permission. <c>write</c> and <c>look</c> (a read) require the permission. <c>final</c> is a
+/// read at the end of the run, which returns the value and revision of every write that took effect.
 /// </summary>
 internal sealed class PermissionHistory
 {
@@ -82,8 +82,8 @@ internal sealed class PermissionHistory
         }
     }
 
-    // A read takes effect between its request and its response, so only a read entirely within the revocation is
-    // illegal.
+    // A read takes effect at some time between its request and its response. A successful read is therefore illegal
+    // only if the permission was revoked during that whole interval.
     private void CheckReads(HistoryOperation revoke, HistoryOperation? grant, Findings findings)
     {
         long until = grant?.Invoked ?? long.MaxValue;
@@ -111,7 +111,7 @@ internal sealed class PermissionHistory
     private static bool IsDenied(HistoryOperation operation) =>
         operation.Outcome == HistoryOutcome.Failed && FieldsOf(operation.Completion!).GetFlag("denied");
 
-    // Returns the revision of each write that took effect, by its value.
+    // Returns a map from the value of each write that took effect to the revision of that write.
     private static Dictionary<long, long> AppliedWrites(HistoryOperation final) => final.Completion!.Value switch
     {
         { ValueKind: JsonValueKind.Array } list when list.EnumerateArray().All(static pair => pair.ValueKind == JsonValueKind.Array && pair.GetArrayLength() == 2) =>

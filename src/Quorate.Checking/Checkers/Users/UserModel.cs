@@ -6,10 +6,11 @@ namespace Quorate.Checking.Checkers;
 /// <c>look</c> reads. <c>final</c> returns the value and revision of every write that took effect.
 /// </summary>
 /// <remarks>
-/// The check uses the store's revision order. The response of <c>forbid</c> has a revision created after the revocation
-/// was acknowledged, and the request of <c>allow</c> has one created before the grant. A write between the two was
-/// applied without permission, whatever response its client received and whenever it was sent. Reads have no revision,
-/// so they are checked by real time. The flag <c>denied</c> marks a write or look that failed for lack of permission.
+/// The check uses the store's revision order. The response of <c>forbid</c> carries a revision that was created after
+/// the revocation was acknowledged. The request of <c>allow</c> carries a revision that was created before the grant. A
+/// write between those two revisions was applied without permission, regardless of when it was sent and of the response
+/// that its client received. Reads have no revision, so they are checked against the real-time order. The flag
+/// <c>denied</c> marks a <c>write</c> or <c>look</c> that failed for lack of permission.
 /// </remarks>
 internal sealed class UserModel : IModel
 {
