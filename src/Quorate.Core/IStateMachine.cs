@@ -20,15 +20,15 @@ public readonly ref struct CommittedCommand
     public LogIndex Index { get; }
 
     /// <summary>
-    /// The time at which the leader created the entry, according to a majority of the members' wall clocks. It can move
-    /// backward if the clocks were ahead.
+    /// The time at which the leader created the entry, according to a majority of the members' wall clocks. The time
+    /// can move backward between entries if those clocks were set too far ahead.
     /// </summary>
     public HybridTime StampedAt { get; }
 
     /// <summary>
-    /// The shard's monotonic clock when the leader created the entry. It is the sum of the milliseconds that each
-    /// leader measured during its own leadership, and uses no wall clock. No interval counts twice, so it runs no
-    /// faster than real time, apart from clock drift.
+    /// The value of the shard's monotonic clock when the leader created the entry. The clock is the sum of the
+    /// milliseconds that each leader measured during its own leadership, and does not depend on any wall clock. No
+    /// interval counts twice, so the clock runs no faster than real time, apart from clock drift.
     /// </summary>
     public long Clock { get; }
 
@@ -36,59 +36,63 @@ public readonly ref struct CommittedCommand
     public ReadOnlySpan<byte> Payload { get; }
 
     /// <summary>
-    /// The approximate number of keys to write in one step. A command that writes more, and is alone in its entry, may
-    /// run in steps (see <see cref="IStateMachine.IsUnfinished"/>). The value may differ between replicas.
-    /// <see cref="int.MaxValue"/> means that the command must complete in one step.
+    /// The approximate number of keys to write in one step. A command that writes more keys, and is the only command in
+    /// its entry, may run in steps (see <see cref="IStateMachine.IsUnfinished"/>). The value may differ between
+    /// replicas. <see cref="int.MaxValue"/> means that the command must complete in one step.
     /// </summary>
     public int MaxKeysPerStep { get; init; } = int.MaxValue;
 
     /// <summary>
-    /// True if a caller on this node waits for the reply. Otherwise the replica keeps only a short reply, to answer a
-    /// retry, so the machine may leave a reply empty if it would exceed <see cref="ShortReplyBytes"/>. Only the
-    /// requesting member then pays for a large reply, and log replay builds none.
+    /// True if a caller on this node waits for the reply. Otherwise the replica keeps the reply only if it is short, in
+    /// order to answer a retry, so the machine may leave a reply empty if it would exceed
+    /// <see cref="ShortReplyBytes"/>. A large reply is thus built only on the member that received the request, and
+    /// never during log replay.
     /// </summary>
     public bool IsAwaited { get; init; } = true;
 
     /// <summary>
-    /// Memory that holds <see cref="Payload"/> until the command is complete; empty if there is none.
+    /// The payload of the log entry, which contains <see cref="Payload"/> and stays valid until the command is
+    /// complete. Empty if the caller does not provide it.
     /// </summary>
     public ReadOnlyMemory<byte> Entry { get; init; }
 
-    /// <summary>Lets the machine apply the command in steps; null if it must be applied at once.</summary>
+    /// <summary>Lets the machine apply the command in steps. Null if the command must be applied in one step.</summary>
     public ICommandSteps? Steps { get; init; }
 
     /// <summary>The maximum size of a reply that the machine must build even if no caller waits for it.</summary>
     public const int ShortReplyBytes = 512;
 
     /// <summary>
-    /// The <see cref="FeatureLevel"/> that all members of the group supported when the entry was created. It is the
-    /// same on every replica.
+    /// The <see cref="FeatureLevel"/> that all members of the group supported when the entry was created. The level is
+    /// the same on every replica.
     /// </summary>
     public int Level { get; init; } = FeatureLevel.Newest;
 
     /// <summary>
-    /// The shard's voters as of the entry, sorted by id. In joint consensus, the incoming voters. They are the same on
-    /// every replica.
+    /// The shard's voters as of the entry, sorted by id. In joint consensus, these are the voters of the incoming
+    /// configuration. The list is the same on every replica.
     /// </summary>
     public ImmutableArray<ReplicaLocation> Voters { get; }
 }
 
 /// <summary>
-/// The replicated state machine to which a shard's log is applied. It must be deterministic: the same state and command
-/// produce the same state and reply on every node and in every build. It uses no clock, randomness or I/O except the
-/// store. All its state is in the store, and <see cref="Open"/> rebuilds what it keeps in memory.
+/// The replicated state machine to which a shard's log is applied. The machine must be deterministic: the same state
+/// and command produce the same state and reply on every node and in every build. It uses no clock, no randomness, and
+/// no I/O except through the store. All its state is in the store, and <see cref="Open"/> rebuilds its in-memory state
+/// from the store.
 /// </summary>
 /// <remarks>
-/// The host is the replica that runs the machine. It publishes the machine's writes from time to time, which makes them
-/// visible to readers. Commands and keys that begin with byte 0 are reserved for the host. Every method that takes a
-/// command, except <see cref="Apply"/>, also receives the host's commands.
+/// The host is the replica that runs the machine. The host periodically publishes the machine's writes, which makes
+/// them visible to readers. Commands and keys that begin with byte 0 are reserved for the host. Every method that takes
+/// a command, except <see cref="Apply"/>, is also called with the host's commands.
 /// </remarks>
 public interface IStateMachine
 {
     /// <summary>
-    /// Sets the hash slots that the shard owned when it was created. The host calls it first, unless the shard has the
-    /// whole keyspace. The machine rejects commands for other slots when it applies them. If its stored state records
-    /// fewer slots after a split, that record takes precedence.
+    /// Sets the hash slots that the shard owned when it was created. The host calls this method before
+    /// <see cref="Open"/>, unless the shard stores the whole keyspace. When the machine applies a command for a slot
+    /// that it does not own, it rejects the command. After a split, the smaller slot range in the stored state takes
+    /// precedence over the initial range.
     /// </summary>
     void SetInitialSlots(SlotRange slots)
     {
@@ -110,28 +114,29 @@ public interface IStateMachine
     void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply);
 
     /// <summary>
-    /// True if the last command was alone in its entry and is not complete. The replica keeps running, and calls
-    /// <see cref="Apply"/> with the same command until it completes. Each step is published, and the machine keeps its
-    /// progress in the store, so it survives a crash. A command of any size thus needs only bounded memory.
+    /// True if the last command was the only command in its entry and is not complete. The replica continues its other
+    /// work, and calls <see cref="Apply"/> with the same command until the command completes. The writes of each step
+    /// are published, and the machine records its progress in the store, so the progress survives a crash. A command of
+    /// any size thus needs only bounded memory.
     /// </summary>
     bool IsUnfinished => false;
 
     /// <summary>
-    /// The size of the last command's reply, which must be the same on every replica. Replies stay in memory until
-    /// their entry is published. Once an entry's replies exceed a limit, the host therefore skips its remaining
-    /// commands, and their proposers retry them. A machine whose clients rely on the order of concurrent commands must
-    /// return 0.
+    /// The size of the last command's reply, plus any other memory that the machine charges to that command. The value
+    /// must be the same on every replica. Replies stay in memory until their entry is published. Once the total for an
+    /// entry exceeds a limit, the host therefore skips the entry's remaining commands, and their proposers retry them.
+    /// A machine whose clients rely on the order of concurrent commands must return 0.
     /// </summary>
     long ReplyBytes => 0;
 
     /// <summary>
-    /// True if the leader should put the command into an entry of its own, because it may run in steps.
+    /// True if the leader should put the command into a separate log entry, because the command may run in steps.
     /// </summary>
     bool NeedsOwnEntry(ReadOnlySpan<byte> command) => false;
 
     /// <summary>
     /// Prefetches the keys that <see cref="Apply"/> will read for a command that is not yet committed. The disk reads
-    /// of all such commands then overlap with the log's fsync. It changes no state, and may do nothing.
+    /// of all such commands then overlap with the log's fsync. This method changes no state, and may do nothing.
     /// </summary>
     void PrefetchFor(ReadOnlySpan<byte> command, IStoreWriter store)
     {
@@ -146,37 +151,46 @@ public interface IStateMachine
     }
 
     /// <summary>
-    /// Classifies a command for admission control. Any node may call it before the command is in the log. Reads no
-    /// state.
+    /// Classifies a command for admission control. Any node may call this method before the command is in the log.
+    /// Reads no state.
     /// </summary>
-    /// <param name="command">The command. One that the machine cannot decode is ordinary.</param>
+    /// <param name="command">
+    /// The command. A command that the machine cannot decode is classified as <see cref="CommandUrgency.Ordinary"/>.
+    /// </param>
     CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) => CommandUrgency.Ordinary;
 
     /// <summary>
-    /// True if the machine enforces the storage quota itself, like etcd with its NOSPACE alarm. The host then does not.
+    /// True if the machine enforces the storage quota itself, like etcd with its NOSPACE alarm. The host then does not
+    /// enforce the quota.
     /// </summary>
     bool HasQuotaAlarm => false;
 
     /// <summary>True if the host refuses this command while the keyspace is over its quota. Reads no state.</summary>
     bool NeedsQuota(ReadOnlySpan<byte> command) => UrgencyOf(command) == CommandUrgency.Ordinary;
 
-    /// <summary>See <see cref="IClusterMachine.ChangesMembers"/>. False for any other machine.</summary>
+    /// <summary>
+    /// See <see cref="IClusterMachine.ChangesMembers"/>. False if the machine is not an <see cref="IClusterMachine"/>.
+    /// </summary>
     bool ChangesMembers(ReadOnlySpan<byte> command) => this is IClusterMachine cluster && cluster.ChangesMembers(command);
 
-    /// <summary>See <see cref="IClusterMachine.ValidateMemberChange"/>. Null for any other machine.</summary>
+    /// <summary>
+    /// See <see cref="IClusterMachine.ValidateMemberChange"/>. Null if the machine is not an
+    /// <see cref="IClusterMachine"/>.
+    /// </summary>
     MemberVerdict? ValidateMemberChange(ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store) =>
         (this as IClusterMachine)?.ValidateMemberChange(command, members, fresh, store);
 
     /// <summary>
-    /// The time of the machine's next timer on the shard's clock, or null. It may be too early, but never too late.
-    /// Every replica tracks it, because any may become leader. Only <see cref="Open"/>, <see cref="Apply"/>,
-    /// <see cref="OnEntryTime"/> and <see cref="ApplyTimer(LogIndex, long, int, IStoreWriter)"/> change it.
+    /// The time of the machine's next timer on the shard's clock, or null if there is no timer. The value may be
+    /// earlier than the actual deadline, but never later. Every replica tracks the value, because any replica may
+    /// become leader. Only <see cref="Open"/>, <see cref="Apply"/>, <see cref="OnEntryTime"/> and
+    /// <see cref="ApplyTimer(LogIndex, long, int, IStoreWriter)"/> change it.
     /// </summary>
     long? NextDeadline => null;
 
     /// <summary>
-    /// The background tasks that delete expired rows whose removal may be late. The log identifies each by its index in
-    /// this list.
+    /// The background tasks that delete expired rows, for rows that need not be deleted promptly. Log entries identify
+    /// each task by its index in this list.
     /// </summary>
     ImmutableArray<Cleanup> Cleanups => [];
 
@@ -184,31 +198,31 @@ public interface IStateMachine
     /// Passes an entry's clock and timestamp to a machine whose deadlines are wall-clock times. The host calls it for
     /// every entry, after the commands and before the timer.
     /// </summary>
-    /// <param name="clock">As <see cref="CommittedCommand.Clock"/>.</param>
-    /// <param name="stamp">As <see cref="CommittedCommand.StampedAt"/>.</param>
-    /// <param name="level">As <see cref="CommittedCommand.Level"/>.</param>
+    /// <param name="clock">See <see cref="CommittedCommand.Clock"/>.</param>
+    /// <param name="stamp">See <see cref="CommittedCommand.StampedAt"/>.</param>
+    /// <param name="level">See <see cref="CommittedCommand.Level"/>.</param>
     /// <param name="store">The shard's state.</param>
     void OnEntryTime(long clock, HybridTime stamp, int level, IStoreWriter store)
     {
     }
 
     /// <summary>
-    /// Reports the last applied index whenever the host publishes the state, including after a snapshot. Replicas
-    /// publish at different entries, so replicated state must not depend on this call.
+    /// Called with the last applied index whenever the host publishes the state, including after it installs a
+    /// snapshot. Replicas publish at different entries, so replicated state must not depend on this call.
     /// </summary>
     void OnPublished(LogIndex index, IStoreReader store)
     {
     }
 
     /// <summary>
-    /// True if a leader must propose a <see cref="EncodeReachability"/> when it is elected, and whenever a member
-    /// becomes unreachable.
+    /// True if a leader must propose the command from <see cref="EncodeReachability"/> when it is elected, and whenever
+    /// a member becomes unreachable.
     /// </summary>
     bool TracksReachability => false;
 
     /// <summary>
-    /// Returns a command that tells the machine which members are reachable. All others may have failed. Reads no
-    /// state.
+    /// Returns a command that tells the machine which members are reachable. All other members may have failed. Reads
+    /// no state.
     /// </summary>
     ReadOnlyMemory<byte> EncodeReachability(IEnumerable<NodeId> reachable) => default;
 
@@ -216,10 +230,10 @@ public interface IStateMachine
     bool CountsOutages => false;
 
     /// <summary>
-    /// Reports that the shard's clock was stopped, because there was no leader, the shard was paused, or it was
-    /// restored from a backup. The host calls it before the next command.
+    /// Reports that the shard's clock was stopped, because the shard had no leader, was paused, or was restored from a
+    /// backup. The host calls this method before the next command.
     /// </summary>
-    /// <param name="clock">As <see cref="CommittedCommand.Clock"/>.</param>
+    /// <param name="clock">See <see cref="CommittedCommand.Clock"/>.</param>
     /// <param name="now">The Unix time in milliseconds.</param>
     /// <param name="maxMilliseconds">An upper bound on the length of the outage.</param>
     /// <param name="store">The shard's state.</param>
@@ -228,13 +242,15 @@ public interface IStateMachine
     }
 
     /// <summary>
-    /// Runs the timers that are due, or the first part of them. Like a command, it runs on every replica at the same
-    /// log position. The host proposes it some time after <see cref="NextDeadline"/>, and repeats it while that
-    /// deadline is in the past.
+    /// Runs the timers that are due, or a bounded number of them. Like a command, this method runs on every replica at
+    /// the same log position. The host proposes a timer entry some time after <see cref="NextDeadline"/>, and proposes
+    /// further timer entries while that deadline is in the past.
     /// </summary>
-    /// <param name="index">The entry that carries it. It runs after that entry's commands.</param>
-    /// <param name="due">Exactly the timers up to this time of the shard's clock are due.</param>
-    /// <param name="level">As <see cref="CommittedCommand.Level"/>.</param>
+    /// <param name="index">The index of the timer entry. The timers run after that entry's commands.</param>
+    /// <param name="due">
+    /// A time on the shard's clock. A timer is due if and only if its deadline is at or before this time.
+    /// </param>
+    /// <param name="level">See <see cref="CommittedCommand.Level"/>.</param>
     /// <param name="store">The shard's state.</param>
     void ApplyTimer(LogIndex index, long due, int level, IStoreWriter store) => ApplyTimer(index, due, store);
 
@@ -243,7 +259,9 @@ public interface IStateMachine
     {
     }
 
-    /// <summary>See <see cref="IClusterMachine.Keyspaces"/>. Empty for any other machine.</summary>
+    /// <summary>
+    /// See <see cref="IClusterMachine.Keyspaces"/>. Empty if the machine is not an <see cref="IClusterMachine"/>.
+    /// </summary>
     KeyspaceList Keyspaces => (this as IClusterMachine)?.Keyspaces ?? KeyspaceList.Empty;
 
     /// <summary>
@@ -252,12 +270,15 @@ public interface IStateMachine
     /// </summary>
     AccessVersion Access => AccessVersion.None;
 
-    /// <summary>True for a command that updates the copy of the cluster's users or its lock. Reads no state.</summary>
+    /// <summary>
+    /// True for a command that updates the machine's copy of the cluster's users or of the cluster-wide lock. Reads no
+    /// state.
+    /// </summary>
     bool ChangesAccess(ReadOnlySpan<byte> command) => false;
 
     /// <summary>
-    /// Writes the changes that the machine buffered across several commands. The host calls it before it publishes
-    /// their effects.
+    /// Writes the changes that the machine buffered across several commands to the store. The host calls this method
+    /// before it publishes the effects of those commands.
     /// </summary>
     void FlushBufferedWrites(IStoreWriter store);
 
@@ -268,38 +289,38 @@ public interface IStateMachine
     int FilterPrefixLength(ReadOnlySpan<byte> key);
 
     /// <summary>
-    /// True if each key under one filter prefix is written only once, and newer keys sort before older ones. A prefix's
-    /// keys in a memtable then precede all its keys in tables, so <see cref="IStoreReader.TryGetFirst"/> can skip the
-    /// tables.
+    /// True if each key under one filter prefix is written only once, and newer keys sort before older keys. The keys
+    /// of a prefix in a memtable then precede all keys of that prefix in SST files, so
+    /// <see cref="IStoreReader.TryGetFirst"/> can skip the SST files if it finds a match in a memtable.
     /// </summary>
     bool SortsNewestFirst => false;
 
     /// <summary>
-    /// Returns a number that increases with the time at which a key was written, or 0 if the key does not encode one.
-    /// It is used only if <see cref="SortsNewestFirst"/> is true. Under one filter prefix, either all keys have a
-    /// number or none, and higher numbers sort first. <see cref="IStoreReader.TryGetFirst"/> can thus skip tables that
-    /// are older than its best match.
+    /// Returns a sequence number that increases with the time at which a key was written, or 0 if the key does not
+    /// encode such a number. It is used only if <see cref="SortsNewestFirst"/> is true. Under one filter prefix, either
+    /// all keys have a sequence number or none does, and higher numbers sort first.
+    /// <see cref="IStoreReader.TryGetFirst"/> can thus skip SST files that are older than the best match found so far.
     /// </summary>
     ulong WriteSequenceOf(ReadOnlySpan<byte> key) => 0;
 
     /// <summary>
-    /// True if the key's value is large, and rarely changed or read. The engine then writes it once to a value file (a
-    /// blob file, in RocksDB's terms), and compactions move only a reference. The result must depend on the key alone,
-    /// and never change. Older releases cannot open a store that has value files, so only machine types that those
-    /// releases do not have may use this.
+    /// True if the key's value is large, and rarely changed or read. The engine then writes the value once to a value
+    /// file (a blob file, in RocksDB's terms), and compactions move only a reference. The result must depend on the key
+    /// alone, and must never change. Older releases cannot open a store that has value files, so only machine types
+    /// that do not exist in those releases may return true.
     /// </summary>
     bool UsesValueFile(ReadOnlySpan<byte> key) => false;
 
     /// <summary>
-    /// Allows the engine to keep a large value in a value file, and returns how many of its first bytes must stay in
-    /// the table, as its <see cref="ValueHead"/>. Null keeps the whole value in the table. Background flushes and
-    /// compactions call this, so it must read no state.
+    /// Allows the engine to keep a large value in a value file, and returns the length of the prefix that must stay in
+    /// the SST file as the value's <see cref="ValueHead"/>. Returns null to keep the whole value in the SST file.
+    /// Background flushes and compactions call this method, so it must read no state.
     /// </summary>
     int? HeadLength(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => null;
 
     /// <summary>
-    /// Creates the filter that selects the records a compaction may drop, or returns null to keep all. The engine calls
-    /// it when a compaction starts.
+    /// Creates the filter that selects the records that a compaction may drop, or returns null to keep all records. The
+    /// engine calls this method when a compaction starts.
     /// </summary>
     /// <param name="store">The current state. It is valid only during this call.</param>
     ICompactionFilter? CreateCompactionFilter(IStoreReader store);
@@ -318,13 +339,14 @@ public interface IStateMachine
 
     /// <summary>
     /// Creates the hasher for consistency checks. Replicas that have applied the same entries get the same hash,
-    /// whatever their file layout. The default hashes all records that <see cref="CreateCompactionFilter"/> would keep.
+    /// regardless of their file layout. The default hashes all records that the filter from
+    /// <see cref="CreateCompactionFilter"/> would keep.
     /// </summary>
     IStateHasher NewHasher() => new RecordHasher(CreateCompactionFilter);
 
     /// <summary>
     /// Reports that a consistency check found no majority with the same state, so the correct state is unknown. Every
-    /// replica calls it at the same log position, before <see cref="FlushBufferedWrites"/>.
+    /// replica calls this method at the same log position, before <see cref="FlushBufferedWrites"/>.
     /// </summary>
     void MarkDiverged(IStoreWriter store)
     {
@@ -332,17 +354,17 @@ public interface IStateMachine
 
     /// <summary>
     /// The rules for restoring a dump (a logical backup) into a running shard, or null if the machine does not support
-    /// that.
+    /// such a restore.
     /// </summary>
     IRestoreRules? Restore => null;
 
-    /// <summary>The machine's part in cross-shard transactions, or null if it does not support them.</summary>
+    /// <summary>The machine's interface for cross-shard transactions, or null if it does not support them.</summary>
     IShardTransactions? Transactions => null;
 
     /// <summary>
     /// False if a standby replica (a learner in a second region) must delay one of the machine's own commands, because
-    /// it depends on an entry that another shard has not applied yet. That entry must have been committed before the
-    /// command was proposed.
+    /// the command depends on an entry that another shard has not applied yet. That entry must have been committed
+    /// before the command was proposed.
     /// </summary>
     bool AreDependenciesMet(ReadOnlySpan<byte> command, IStandbyShards others) => true;
 
@@ -354,24 +376,28 @@ public interface IStateMachine
 }
 
 /// <summary>
-/// Drops records that no reader can request any more. It sees each merged key once, in order. An instance serves one
-/// compaction, on any thread.
+/// Drops records that no reader can request any more. The filter is called once for each key of the merged input, in
+/// key order. Each instance is used by a single compaction, which may run on any thread.
 /// </summary>
 public interface ICompactionFilter
 {
     /// <summary>True to keep the record.</summary>
-    /// <param name="key">The key, which is greater than the previous one.</param>
-    /// <param name="value">Its newest value, or only the <see cref="ValueHead"/> if it is in a value file.</param>
+    /// <param name="key">The key, which is greater than the key of the previous call.</param>
+    /// <param name="value">
+    /// The key's newest value, or only the <see cref="ValueHead"/> if the value is in a value file.
+    /// </param>
     /// <param name="isBottommost">
     /// True only if the compaction includes every older record under the key's filter prefix
-    /// (<see cref="IStateMachine.FilterPrefixLength"/>). It is not enough that no older table overlaps the compaction's
-    /// key range. A machine's tombstone hides records that sort after it, and those may lie beyond that range, in the
-    /// next table of the level or in an older one.
+    /// (<see cref="IStateMachine.FilterPrefixLength"/>). It is not enough that no older SST file overlaps the
+    /// compaction's key range. A tombstone written by the machine hides records that sort after it, and those records
+    /// may lie beyond that key range, in the next SST file of the same level or in an older SST file.
     /// </param>
     bool Keep(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isBottommost);
 }
 
-/// <summary>Whether a command is still admitted when resources are short.</summary>
+/// <summary>
+/// The admission control class of a command, which decides whether the command is admitted when resources are scarce.
+/// </summary>
 public enum CommandUrgency
 {
     /// <summary>
@@ -380,15 +406,15 @@ public enum CommandUrgency
     Ordinary,
 
     /// <summary>
-    /// Frees space, or needs almost none and completes work that others wait for. It is admitted while the disk is
-    /// nearly full, and uses the reserved space.
+    /// The command frees space, or needs almost no space and completes work that other operations wait for. It is
+    /// admitted while the disk is nearly full, and uses the reserved space.
     /// </summary>
     FreesSpace,
 
     /// <summary>
-    /// Extends a deadline, such as a lease's, and needs almost no space. It is admitted while the disk is nearly full
-    /// or the engine is behind. The machine's clock keeps running then, so a lease would otherwise expire although its
-    /// owner renewed it in time.
+    /// The command extends a deadline, such as that of a lease, and needs almost no space. It is admitted while the
+    /// disk is nearly full or the storage engine is behind with its background work. The shard's clock keeps running in
+    /// those conditions, so a lease would otherwise expire although its owner renewed it in time.
     /// </summary>
     MovesDeadline,
 }

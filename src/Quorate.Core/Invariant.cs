@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 
 namespace Quorate.Core;
 
-/// <summary>A bug in this program. The node must stop: its state can no longer be trusted.</summary>
+/// <summary>Indicates a bug in this program. The node must stop, because its state can no longer be trusted.</summary>
 public sealed class InvariantException : Exception
 {
     /// <summary>Creates the exception with the violated condition and the values involved.</summary>
@@ -21,7 +21,9 @@ public static class Invariant
 {
     /// <summary>Throws <see cref="InvariantException"/> unless <paramref name="condition"/> holds.</summary>
     /// <param name="condition">The invariant. Its source text becomes part of the message.</param>
-    /// <param name="message">The values involved. It is built only on failure, so it may be expensive.</param>
+    /// <param name="message">
+    /// A message with the values involved. The message is built only on failure, so it may be expensive to build.
+    /// </param>
     /// <param name="expression">Filled in by the compiler.</param>
     public static void Holds(
         [DoesNotReturnIf(false)] bool condition,

@@ -12,10 +12,10 @@ public sealed record KeyspaceLimits(int Connections, int RequestsPerSecond, long
     /// <summary>The weight of a keyspace for which none was set.</summary>
     public const int DefaultWeight = 10;
 
-    /// <summary>The highest weight. The lowest is 1.</summary>
+    /// <summary>The maximum weight. The minimum weight is 1.</summary>
     public const int MaxWeight = 100;
 
-    /// <summary>The highest limit of bytes per second: 1 TiB.</summary>
+    /// <summary>The maximum value of <see cref="BytesPerSecond"/>: 1 TiB.</summary>
     public const long MaxBytesPerSecond = 1L << 40;
 
     /// <summary>No limits, and the default weight.</summary>

@@ -2,124 +2,140 @@ using System.Collections.Immutable;
 
 namespace Quorate.Core;
 
-/// <summary>A replica of a shard and its node.</summary>
-/// <param name="Replica">Its id in the group.</param>
-/// <param name="Node">The node that holds it.</param>
+/// <summary>A replica of a shard, and the node that hosts the replica.</summary>
+/// <param name="Replica">The replica's id in its Raft group.</param>
+/// <param name="Node">The node that hosts the replica.</param>
 public readonly record struct ReplicaLocation(ReplicaId Replica, NodeId Node);
 
-/// <summary>The restore that is filling a keyspace, or has filled it.</summary>
-/// <param name="Id">Chosen by the client for one attempt; never 0.</param>
-/// <param name="Source">The client's name for the backup, by which a repeated restore skips finished keyspaces.</param>
+/// <summary>Identifies the restore that is loading, or has loaded, the data of a keyspace.</summary>
+/// <param name="Id">The id of one restore attempt, chosen by the client. Never 0.</param>
+/// <param name="Source">
+/// The client's identifier for the backup. A repeated restore uses it to skip keyspaces that are already restored.
+/// </param>
 public sealed record KeyspaceRestore(ulong Id, ulong Source)
 {
     /// <summary>
-    /// True if the restore has replaced an unused keyspace. A keyspace of that name then remains if the restore is
-    /// canceled.
+    /// True if the restore has replaced an unused keyspace. If the restore is canceled, a keyspace of that name then
+    /// continues to exist.
     /// </summary>
     public bool HasReplaced { get; init; }
 
-    /// <summary>True once all shards are filled and clients can use the keyspace.</summary>
+    /// <summary>True once all shards are restored and clients can use the keyspace.</summary>
     public bool IsDone { get; init; }
 }
 
 /// <summary>
-/// A named, independent store. It has one shard, which is a Raft group with its own log, revisions and leases, or
-/// several shards that divide its keys by hash slot. It may also have volumes, which are shards that store large values
-/// as files, or sites, which are shards that each store all its data.
+/// A named, independent store. A keyspace has either one shard, which is a Raft group with its own log, revisions and
+/// leases, or several shards that partition its keys by hash slot. A keyspace may also have volumes, which are shards
+/// that store large values as files, or sites, which are shards that each store all of its data.
 /// </summary>
-/// <param name="Name">Unique among existing keyspaces. It may be reused after a deletion.</param>
-/// <param name="Shard">Its first or only shard. The id is never reused, even after a deletion.</param>
-/// <param name="Machine">The id of its state machine in the catalog.</param>
+/// <param name="Name">The name, which is unique among existing keyspaces and may be reused after a deletion.</param>
+/// <param name="Shard">The keyspace's first or only shard. The id is never reused, even after a deletion.</param>
+/// <param name="Machine">The id of the keyspace's state machine type in the catalog of state machines.</param>
 /// <param name="Voters">
-/// The initial voters of its first shard and of the other shards in its initial <see cref="Groups"/>. See
-/// <see cref="VotersOf"/> for the rest.
+/// The initial voters of the first shard, and of the other shards with which the keyspace was created. See
+/// <see cref="VotersOf"/> for all other shards.
 /// </param>
-/// <param name="QuotaBytes">Its maximum size on each node, or 0 if it has no quota of its own.</param>
+/// <param name="QuotaBytes">The keyspace's maximum size on each node, or 0 if it has no quota of its own.</param>
 public sealed record Keyspace(string Name, ShardId Shard, int Machine, ImmutableArray<ReplicaLocation> Voters, long QuotaBytes)
 {
     /// <summary>
-    /// Its shards and their ranges of hash slots, in slot order, if it is sharded. Default: empty, so one shard has all
-    /// keys.
+    /// The shards of a sharded keyspace and their ranges of hash slots, in slot order. Default: empty, which means that
+    /// one shard stores all keys.
     /// </summary>
     public ImmutableArray<KeyspaceGroup> Groups { get; init; } = [];
 
-    /// <summary>The shards that store its large values as files, oldest first. Default: none.</summary>
+    /// <summary>The shards that store the keyspace's large values as files, oldest first. Default: none.</summary>
     public ImmutableArray<KeyspaceVolume> Volumes { get; init; } = [];
 
-    /// <summary>The erasure code of its volumes. Default: none, so all volumes are replicated.</summary>
+    /// <summary>The erasure code of the keyspace's volumes. Default: none, so all volumes are replicated.</summary>
     public ErasureScheme Erasure { get; init; }
 
     /// <summary>
-    /// Its sites, if it is an available keyspace (one that favors availability over consistency, like Dynamo). Each
-    /// site is a shard that has all data and accepts writes on its own. <see cref="Shard"/> then has only what must
-    /// stay consistent, such as users. A new site that replaces another takes its position in the list. Default: none.
+    /// The sites of an "available keyspace", which is a keyspace that favors availability over consistency, like
+    /// Dynamo. Each site is a shard that stores all data and accepts writes independently. <see cref="Shard"/> then
+    /// stores only the data that must stay consistent, such as users. A site that replaces another site gets the same
+    /// list index as the replaced site. Default: none.
     /// </summary>
     public ImmutableArray<KeyspaceSite> Sites { get; init; } = [];
 
     /// <summary>
-    /// Starts at 1, and increases whenever a site is added or removed, or <see cref="Quorums"/> change.
+    /// The version of the site configuration. It starts at 1, and increases whenever a site is added or removed, or
+    /// <see cref="Quorums"/> changes.
     /// </summary>
     public ulong SitesVersion { get; init; }
 
-    /// <summary>The default number of sites that a write (W) and a read (R) must reach, if it has sites.</summary>
+    /// <summary>
+    /// The default number of sites that a write (W) and a read (R) must reach, if the keyspace has sites.
+    /// </summary>
     public SiteQuorums Quorums { get; init; }
 
-    /// <summary>True if it is an available keyspace.</summary>
+    /// <summary>True if the keyspace has <see cref="Sites"/>.</summary>
     public bool HasSites => !Sites.IsEmpty;
 
-    /// <summary>True if it has one site in each of several regions.</summary>
+    /// <summary>True if the keyspace has one site in each of several regions.</summary>
     public bool HasRegions => Sites is [{ Region.Length: > 0 }, ..];
 
-    /// <summary>The restore that created it; null if it was created empty.</summary>
+    /// <summary>The restore that created the keyspace, or null if the keyspace was created empty.</summary>
     public KeyspaceRestore? Restore { get; init; }
 
     /// <summary>
-    /// True while a restore fills it. It has its shards and reserves its name, but clients cannot see it.
+    /// True while a restore loads the keyspace's data. The shards already exist and the name is reserved, but clients
+    /// cannot see the keyspace.
     /// </summary>
     public bool IsRestoring => Restore is { IsDone: false };
 
     /// <summary>True if the keyspace is sharded.</summary>
     public bool IsSharded => !Groups.IsEmpty;
 
-    /// <summary>The splits of its shards, oldest first. Only the last one can be in progress.</summary>
+    /// <summary>The splits of the keyspace's shards, oldest first. Only the last split can be in progress.</summary>
     public ImmutableArray<GroupSplit> Splits { get; init; } = [];
 
-    /// <summary>The thresholds for automatic splits, if it is sharded. Default: no automatic splits.</summary>
+    /// <summary>The thresholds for automatic splits of a sharded keyspace. Default: no automatic splits.</summary>
     public SplitPolicy AutoSplit { get; init; }
 
-    /// <summary>The number of shards to which it is growing at an operator's request; 0 if it is not.</summary>
+    /// <summary>
+    /// The shard count that an operator has requested, while the keyspace is being split to reach that count. Otherwise
+    /// 0.
+    /// </summary>
     public int TargetShardCount { get; init; }
 
-    /// <summary>The last reported <see cref="ISplitMachine.ConvertedPercent"/>, while it is growing.</summary>
+    /// <summary>
+    /// The last reported <see cref="ISplitMachine.ConvertedPercent"/>, while <see cref="TargetShardCount"/> is set.
+    /// </summary>
     public int ConvertedPercent { get; init; }
 
     /// <summary>
-    /// The number of members that forced recoveries had declared lost before the keyspace was converted to shards; 0 if
-    /// it was not converted. A higher count in the cluster indicates a recovery after the conversion.
+    /// The number of members that forced recoveries had declared lost before the keyspace was converted to a sharded
+    /// keyspace, or 0 if it was not converted. If the cluster's current count of lost members is higher, a recovery
+    /// took place after the conversion.
     /// </summary>
     public int LostBeforeSharding { get; init; }
 
-    /// <summary>True if it began with one shard, and has been split since.</summary>
+    /// <summary>True if the keyspace began with one shard, and has been split since.</summary>
     public bool IsConverted =>
         IsSharded && Groups.Length == Splits.Count(static split => split.Stage != SplitStage.Begun) + 1;
 
     /// <summary>The split in progress, or null.</summary>
     public GroupSplit? ActiveSplit => Splits is [.., { Stage: not SplitStage.Done } last] ? last : null;
 
-    /// <summary>Its shards that own slots, in slot order.</summary>
+    /// <summary>The keyspace's shards that own slots, in slot order.</summary>
     public IEnumerable<ShardId> Shards => IsSharded ? Groups.Select(static group => group.Shard) : [Shard];
 
-    /// <summary><see cref="Shards"/>, plus the child of a pending split, its sites and its volumes.</summary>
+    /// <summary><see cref="Shards"/>, plus the child of a pending split, the sites and the volumes.</summary>
     public IEnumerable<ShardId> AllShards =>
         Volumes.IsEmpty ? KeyShards : KeyShards.Concat(Volumes.Select(static volume => volume.Shard));
 
-    /// <summary>True if <see cref="Shard"/> is its only shard.</summary>
+    /// <summary>True if <see cref="Shard"/> is the keyspace's only shard.</summary>
     public bool HasOneShard => DataRole.IsOnlyDataShard && Volumes.IsEmpty;
 
-    /// <summary>The shards to which its replication factor applies.</summary>
+    /// <summary>The shards to which the keyspace's replication factor applies.</summary>
     public IEnumerable<ShardId> PlacedShards => ShardsWhere(static role => role.Replicas == ReplicaCountRule.Keyspace);
 
-    /// <summary>The shards that each have all of its data; empty if there are no such shards.</summary>
+    /// <summary>
+    /// The shards that each store a redundant copy of all the keyspace's data, which are its sites. Empty if it has no
+    /// sites.
+    /// </summary>
     public IEnumerable<ShardId> RedundantShards => ShardsWhere(static role => role.IsRedundant);
 
     /// <summary>The role of the shards that store the clients' data.</summary>
@@ -132,7 +148,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
         HasSites ? Shards.Concat(Sites.Select(static site => site.Shard))
         : Splits is [.., { Stage: SplitStage.Begun } pending] ? Shards.Append(pending.Child.Shard) : Shards;
 
-    /// <summary>The role of one of its shards.</summary>
+    /// <summary>Returns the role of one of the keyspace's shards.</summary>
     public ShardRole RoleOf(ShardId shard) =>
         shard == Shard ? FirstShardRole
         : VolumeOf(shard)?.Role ?? SiteOf(shard)?.Role
@@ -145,8 +161,8 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
         AllShards.Where(shard => condition(RoleOf(shard)));
 
     /// <summary>
-    /// True if every write that W sites acknowledged survives the loss of the given sites. Fewer than W sites may be
-    /// lost or still catching up.
+    /// True if every write that W sites acknowledged survives the loss of the given sites. That holds if the number of
+    /// sites that are lost or still catching up is less than W.
     /// </summary>
     public bool ToleratesLossOf(Func<ShardId, bool> isLost) =>
         RedundantShards.Count(shard => RoleOf(shard).IsCatchingUp || isLost(shard)) < Quorums.Write;
@@ -175,13 +191,16 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
         return null;
     }
 
-    /// <summary>The id of the state machine of one of its shards.</summary>
+    /// <summary>Returns the id of the state machine type of one of the keyspace's shards.</summary>
     public int MachineOf(ShardId shard) => VolumeOf(shard)?.Machine ?? Machine;
 
     /// <summary>Returns the split that creates or created a shard, or null for the keyspace's initial shards.</summary>
     public GroupSplit? SplitThatCreated(ShardId shard) => Splits.FirstOrDefault(split => split.Child.Shard == shard);
 
-    /// <summary>Returns a shard's initial voters, which are the same on every node that creates it.</summary>
+    /// <summary>
+    /// Returns a shard's initial voters, which are the same on every node that creates a replica of the shard. The
+    /// result is empty for the child of a split that has reached <see cref="SplitStage.Held"/>.
+    /// </summary>
     public ImmutableArray<ReplicaLocation> VotersOf(ShardId shard) =>
         VolumeOf(shard)?.Voters ?? SiteOf(shard)?.Voters ?? SplitThatCreated(shard) switch
         {
@@ -235,8 +254,8 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
 }
 
 /// <summary>
-/// All keyspaces of a cluster except <c>default</c>, as the cluster's state machine stores them. It is immutable, so
-/// any thread may read it.
+/// All keyspaces of a cluster except <c>default</c>, as the cluster's state machine stores them. Immutable and
+/// thread-safe.
 /// </summary>
 public sealed class KeyspaceList
 {
@@ -268,24 +287,24 @@ public sealed class KeyspaceList
     public ShardId Next { get; }
 
     /// <summary>
-    /// The names of the keyspaces that publish their changes as a Kafka topic (change data capture). They may include
-    /// <c>default</c>.
+    /// The names of the keyspaces that publish their changes as a Kafka topic (change data capture). The set may
+    /// include <c>default</c>.
     /// </summary>
     public ImmutableSortedSet<string> CdcKeyspaces { get; init; } =
         ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>
-    /// The version of the cluster-wide lock, which closes all keyspaces to anonymous clients. It is 0 until the
-    /// cluster's users have permissions in keyspaces other than <c>default</c>. From then on it is odd while the
-    /// cluster is locked, and even otherwise. Each lock and each unlock gives it a new value.
+    /// The version of the cluster-wide lock, which makes all keyspaces reject anonymous clients. The version is 0 until
+    /// the cluster's users have permissions in keyspaces other than <c>default</c>. From then on it is odd while the
+    /// cluster is locked, and even otherwise. Each lock and unlock operation assigns a new version.
     /// </summary>
     public ulong LockId { get; private init; }
 
-    /// <summary>The limits that differ from <see cref="KeyspaceLimits.None"/>, by the keyspace's name.</summary>
+    /// <summary>The limits that differ from <see cref="KeyspaceLimits.None"/>, by keyspace name.</summary>
     public ImmutableSortedDictionary<string, KeyspaceLimits> Limits { get; private init; } =
         ImmutableSortedDictionary.Create<string, KeyspaceLimits>(StringComparer.Ordinal);
 
-    /// <summary>True if every keyspace is closed to anonymous clients.</summary>
+    /// <summary>True if every keyspace rejects anonymous clients.</summary>
     public bool IsLocked => LockId % 2 == 1;
 
     /// <summary>The keyspaces that clients can use, sorted by name.</summary>
@@ -303,17 +322,18 @@ public sealed class KeyspaceList
     /// <summary>The total number of shards.</summary>
     public int ShardCount => _byShard.Count;
 
-    /// <summary>The keyspace of that name; null if there is none, or if a restore is still filling it.</summary>
+    /// <summary>Returns the keyspace with this name, or null if there is none or it is still being restored.</summary>
     public Keyspace? Find(string name) => FindAny(name) is { IsRestoring: false } keyspace ? keyspace : null;
 
-    /// <summary>The keyspace that holds a name, even if a restore is still filling it; or null.</summary>
+    /// <summary>Returns the keyspace with this name, even if it is still being restored, or null.</summary>
     public Keyspace? FindAny(string name) => _byName.GetValueOrDefault(name);
 
-    /// <summary>The keyspace that has a shard, or null.</summary>
+    /// <summary>Returns the keyspace to which a shard belongs, or null.</summary>
     public Keyspace? Find(ShardId shard) => _byShard.GetValueOrDefault(shard);
 
     /// <summary>
-    /// The role of a shard. An unlisted shard, such as the cluster's first, counts as a whole keyspace.
+    /// Returns the role of a shard. A shard that is not in this list, such as <see cref="ShardId.First"/>, has the role
+    /// of an unsharded keyspace's only shard.
     /// </summary>
     public ShardRole RoleOf(ShardId shard) => Find(shard)?.RoleOf(shard) ?? ShardRole.Whole;
 
@@ -338,7 +358,7 @@ public sealed class KeyspaceList
         var next = new ShardId(Math.Max(Next.Value, keyspace.AllShards.Max().Value + 1));
         IEnumerable<KeyValuePair<ShardId, Keyspace>> shards = keyspace.AllShards.Select(shard => KeyValuePair.Create(shard, keyspace));
 
-        // The child of a rejected split, or a removed site.
+        // The update may remove shards: the child of a rejected split, or a removed site.
         ShardId[] removed = [.. FindAny(keyspace.Name)?.AllShards.Except(keyspace.AllShards) ?? []];
         return new(
             next, _byName.SetItem(keyspace.Name, keyspace), _byShard.RemoveRange(removed).SetItems(shards),
@@ -380,7 +400,7 @@ public sealed class KeyspaceList
 
     /// <summary>
     /// Returns the shards that have changed since an earlier version from which this list was derived, so that the
-    /// caller need not scan the whole list. Returns null if that history is not available.
+    /// caller need not scan the whole list. Returns null if the change history does not reach back to that version.
     /// </summary>
     public IReadOnlyCollection<ShardId>? ChangedSince(KeyspaceList earlier)
     {
@@ -389,8 +409,8 @@ public sealed class KeyspaceList
     }
 
     /// <summary>
-    /// True if the shard id was assigned and has since been deleted. False for an id that this list has not yet
-    /// assigned.
+    /// True if the shard id was assigned and the shard has since been deleted. False for an id that is not yet assigned
+    /// in this version of the list.
     /// </summary>
     public bool IsDeleted(ShardId shard) => shard.Value >= Empty.Next.Value && shard.Value < Next.Value && !_byShard.ContainsKey(shard);
 }

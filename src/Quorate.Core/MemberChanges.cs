@@ -4,10 +4,13 @@ namespace Quorate.Core;
 
 /// <summary>The status of one member as the leader sees it when it validates a membership change.</summary>
 /// <param name="Node">The member.</param>
-/// <param name="IsLearner">True if it receives the log but does not vote.</param>
-/// <param name="IsReachable">True if it is the leader, or has responded within an election timeout.</param>
-/// <param name="IsInSync">True if it is reachable and has at least 90 % of the leader's log, as in etcd.</param>
-/// <param name="IsLeader">True if it is the leader that validates the change.</param>
+/// <param name="IsLearner">True if the member receives the log but does not vote.</param>
+/// <param name="IsReachable">True if the member is the leader, or has responded within an election timeout.</param>
+/// <param name="IsInSync">
+/// True if the member is reachable and has at least 90 % of the leader's log, as in etcd. If the member is assigned a
+/// replica of <see cref="ShardId.First"/>, that replica must be caught up too.
+/// </param>
+/// <param name="IsLeader">True if the member is the leader that validates the change.</param>
 public readonly record struct MemberHealth(NodeId Node, bool IsLearner, bool IsReachable, bool IsInSync, bool IsLeader);
 
 /// <summary>The type of a membership step.</summary>

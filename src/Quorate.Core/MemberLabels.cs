@@ -14,7 +14,7 @@ public readonly record struct MemberLabels
     /// <summary>The maximum length of a label.</summary>
     public const int MaxLength = 63;
 
-    /// <summary>The rule of <see cref="IsValidLabel"/>, for error messages.</summary>
+    /// <summary>Describes the syntax that <see cref="IsValidLabel"/> requires, for error messages.</summary>
     public const string SyntaxRule =
         "a label has 1 to 63 characters (a-z, 0-9, '.', '-' and '_') and starts with a letter or digit";
 
@@ -37,15 +37,17 @@ public readonly record struct MemberLabels
     /// <summary>True if there are at most <see cref="MaxCount"/> labels, and each is well-formed.</summary>
     public bool IsValid => All is { Length: <= MaxCount } all && all.All(static label => IsValidLabel(label));
 
-    /// <summary>True if the text has the <see cref="SyntaxRule"/> of a label.</summary>
+    /// <summary>True if the text is a well-formed label; see <see cref="SyntaxRule"/>.</summary>
     public static bool IsValidLabel(string text) =>
         text is { Length: > 0 and <= MaxLength } and not ['.' or '-' or '_', ..]
         && text.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '.' or '-' or '_');
 
-    /// <summary>Reads the form of <see cref="ToString"/>.</summary>
+    /// <summary>Parses the output of <see cref="ToString"/>.</summary>
     public static MemberLabels Parse(string text) => string.IsNullOrEmpty(text) ? default : new(text.Split(','));
 
-    /// <summary>True if the set has the label, or if the label is empty, which means that none is required.</summary>
+    /// <summary>
+    /// True if the set contains the label. Also true for an empty label, which means that no label is required.
+    /// </summary>
     public bool Satisfies(string label)
     {
         if (string.IsNullOrEmpty(label)) { return true; }

@@ -17,15 +17,17 @@ public enum ReplicaRole : byte
 
 /// <summary>One replica of one shard on one node.</summary>
 /// <param name="Replica">
-/// The replica's id. It is never reused, so a replica that returns to a node has a new one.
+/// The replica's id. Ids are never reused, so a replica that is created again on the same node gets a new id.
 /// </param>
-/// <param name="Node">The node that hosts it.</param>
-/// <param name="Role">Its actual or desired role.</param>
+/// <param name="Node">The node that hosts the replica.</param>
+/// <param name="Role">The replica's actual or desired role.</param>
 public readonly record struct Placement(ReplicaId Replica, NodeId Node, ReplicaRole Role)
 {
     private const int EncodedBytes = 17;
 
-    /// <summary>Encodes a list: n varuint, n x (replica u64, node u64, part u8).</summary>
+    /// <summary>
+    /// Encodes a list as its length (varuint), followed by replica (u64), node (u64) and role (u8) for each placement.
+    /// </summary>
     public static void WriteAll(ByteWriter writer, ImmutableArray<Placement> placements)
     {
         ArgumentNullException.ThrowIfNull(writer);
@@ -54,67 +56,77 @@ public enum MemberMode : byte
     Full = 0,
 
     /// <summary>
-    /// The member may be down for a while. It leads no shard, receives no new replicas, and its replicas are not
-    /// rebuilt elsewhere.
+    /// The member may be temporarily down. It leads no shard and receives no new replicas, and its replicas are not
+    /// rebuilt on other members.
     /// </summary>
     Maintenance = 1,
 
-    /// <summary>The member is being drained: its replicas move elsewhere, and it receives no new ones.</summary>
+    /// <summary>
+    /// The member is being drained: its replicas move to other members, and it receives no new replicas.
+    /// </summary>
     Leaving = 2,
 }
 
 /// <summary>
 /// A member's role in relation to the standby region. That region consists of learners that can take over from the full
-/// (voting) members, in a planned switch or after a disaster. The values are stored.
+/// (voting) members, in a planned switchover or after a disaster. The numeric values are persisted.
 /// </summary>
 public enum StandbyRole : byte
 {
-    /// <summary>It is a voting member or an ordinary learner.</summary>
+    /// <summary>A voting member or an ordinary learner.</summary>
     None = 0,
 
-    /// <summary>It is a learner whose replicas have no vote.</summary>
+    /// <summary>A standby member: a learner whose replicas do not vote.</summary>
     Standby = 1,
 
-    /// <summary>It is a standby member that a planned switch is about to promote.</summary>
+    /// <summary>A standby member that a planned switchover is about to promote.</summary>
     Promoting = 2,
 
-    /// <summary>It is a full member that a planned switch is about to turn into a standby member.</summary>
+    /// <summary>A full member that a planned switchover is about to turn into a standby member.</summary>
     Demoting = 3,
 }
 
 /// <summary>
-/// The attributes of a member that affect which replicas it gets. The <see cref="PlacementTable"/> stores them.
+/// The attributes of a member that affect which replicas are placed on the member. The <see cref="PlacementTable"/>
+/// stores these attributes.
 /// </summary>
 /// <param name="Node">The member.</param>
 /// <param name="Zone">
-/// Its failure domain, such as <c>region/rack</c>, with any number of levels. Members whose zones share a prefix may
-/// fail together. Empty if unset.
+/// The member's failure domain, such as <c>region/rack</c>, with any number of levels. Members whose zones share a
+/// prefix may fail together. Empty if unset.
 /// </param>
-/// <param name="Weight">Its share of the replicas, relative to other members. Greater than 0.</param>
+/// <param name="Weight">The member's share of the replicas, relative to other members. Greater than 0.</param>
 public sealed record MemberTraits(NodeId Node, string Zone, long Weight)
 {
     /// <summary>The maximum length of a zone's name, in bytes.</summary>
     public const int MaxZoneBytes = 128;
 
-    /// <summary>The labels with which it was last started.</summary>
+    /// <summary>The labels with which the member was last started.</summary>
     public MemberLabels Labels { get; init; }
 
-    /// <summary>Its role in a standby region.</summary>
+    /// <summary>The member's role in relation to the standby region.</summary>
     public StandbyRole Standby { get; init; }
 
-    /// <summary>Its number among the standby members, from 1 and without gaps; 0 for any other member.</summary>
+    /// <summary>
+    /// The member's ordinal among the standby members, which are numbered consecutively from 1. It is 0 for any other
+    /// member.
+    /// </summary>
     public int StandbyNumber { get; init; }
 
-    /// <summary>True if it is a standby member now.</summary>
+    /// <summary>True if the member is currently a standby member.</summary>
     public bool IsStandby => Standby is StandbyRole.Standby or StandbyRole.Promoting;
 
     /// <summary>The mode that an operator has set.</summary>
     public MemberMode Mode { get; init; }
 
-    /// <summary>The end of its maintenance, in milliseconds on the clock of the cluster's Raft group.</summary>
+    /// <summary>
+    /// The time at which the member's maintenance mode ends, in milliseconds on the clock of the cluster's Raft group.
+    /// </summary>
     public long MaintenanceEnd { get; init; }
 
-    /// <summary>True if the first level of its zone is this region. Every member is in the empty region.</summary>
+    /// <summary>
+    /// True if the first level of the member's zone equals the region. An empty region name matches every member.
+    /// </summary>
     public bool IsInRegion(string region) => string.IsNullOrEmpty(region) || Zone.Split('/')[0] == region;
 
     /// <summary>Returns the effective mode at a time on the same clock as <see cref="MaintenanceEnd"/>.</summary>
@@ -125,12 +137,15 @@ public sealed record MemberTraits(NodeId Node, string Zone, long Weight)
 /// <summary>The placement map's entry for one shard.</summary>
 /// <param name="Shard">The shard.</param>
 /// <param name="Desired">
-/// The desired replicas, at most one per node, sorted by id. It also lists replicas that are to be removed, until their
-/// group has removed them.
+/// The desired replicas, at most one per node, sorted by id. The list also includes replicas that are to be removed,
+/// until their Raft group has removed them.
 /// </param>
-/// <param name="DesiredAt">The index in the map's log at which <paramref name="Desired"/> last changed.</param>
+/// <param name="DesiredAt">
+/// The version of <paramref name="Desired"/>: the index in the log of the cluster's Raft group at which it last
+/// changed.
+/// </param>
 /// <param name="Members">
-/// The actual Raft membership, sorted by id, as its leader last reported it. Empty before the first report.
+/// The actual Raft membership, sorted by id, as the shard's leader last reported it. Empty before the first report.
 /// </param>
 /// <param name="MembersAt">The index in the shard's log to which <paramref name="Members"/> refers.</param>
 public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> Desired, LogIndex DesiredAt, ImmutableArray<Placement> Members, LogIndex MembersAt)
@@ -138,7 +153,10 @@ public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> De
     /// <summary>The replication factor. Default: 0, which means a replica on every member.</summary>
     public int ReplicationFactor { get; init; }
 
-    /// <summary>The label that its members should have, or empty. A label requires a replication factor.</summary>
+    /// <summary>
+    /// The label that the members hosting the shard should have, or empty. Only a shard with a replication factor can
+    /// have a label.
+    /// </summary>
     public string Label { get; init; } = "";
 
     /// <summary>Returns the desired replica on a node, or null.</summary>
@@ -149,15 +167,16 @@ public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> De
     public ReplicaRole? DesiredRoleOf(ReplicaId replica) => Desired.Where(placement => placement.Replica == replica).Select(static placement => (ReplicaRole?)placement.Role).FirstOrDefault();
 
     /// <summary>
-    /// Returns the group's initial voters if its leader has not reported a membership yet, and otherwise an empty list.
-    /// Replicas that were assigned since its creation may have no data, so they do not count toward its quorum.
+    /// Returns the Raft group's initial voters if its leader has not reported a membership yet, and otherwise an empty
+    /// list. Replicas that were assigned after the group was created may have no data, so they do not count toward the
+    /// group's quorum.
     /// </summary>
     public ImmutableArray<Placement> UnreportedVoters(KeyspaceList keyspaces)
     {
         ArgumentNullException.ThrowIfNull(keyspaces);
         ImmutableArray<ReplicaLocation> initial = Members.IsEmpty ? keyspaces.Find(Shard)?.VotersOf(Shard) ?? [] : [];
 
-        // A group that is older than the map may have replaced its initial voters.
+        // A group that was created before the placement map was activated may have replaced its initial voters.
         return initial.All(voter => DesiredRoleOf(voter.Replica) is not null)
             ? [.. initial.Select(static voter => new Placement(voter.Replica, voter.Node, ReplicaRole.Voter))]
             : [];
@@ -165,13 +184,12 @@ public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> De
 }
 
 /// <summary>
-/// The placement map: the desired and actual replicas of all shards. The cluster's Raft group replicates it. A full
-/// member votes in that group, and a standby member is a learner in a second region. The map is immutable, so any
-/// thread may read it.
+/// The placement map: the desired and actual replicas of all shards. The cluster's Raft group replicates the map. A
+/// full member votes in that group, and a standby member is a learner in a second region. Immutable and thread-safe.
 /// </summary>
 public sealed class PlacementTable
 {
-    /// <summary>The table without any shard.</summary>
+    /// <summary>The placement map without any shards.</summary>
     public static readonly PlacementTable Empty = new(ImmutableSortedDictionary<ShardId, ShardPlacements>.Empty, ShardChangeLog.Begin());
 
     private readonly ImmutableSortedDictionary<ShardId, ShardPlacements> _byShard;
@@ -182,12 +200,14 @@ public sealed class PlacementTable
     /// <summary>All entries, sorted by shard id.</summary>
     public IEnumerable<ShardPlacements> All => _byShard.Values;
 
-    /// <summary>The attributes of the members that have reported theirs, or that an operator has configured.</summary>
+    /// <summary>
+    /// The attributes of each member that has reported its attributes, or that an operator has configured.
+    /// </summary>
     public ImmutableSortedDictionary<NodeId, MemberTraits> Traits { get; init; } = ImmutableSortedDictionary<NodeId, MemberTraits>.Empty;
 
     /// <summary>
-    /// The next unassigned replica id. A replica with this id or a higher one is newer than this table, so its absence
-    /// does not mean that it was removed.
+    /// The next unassigned replica id. A replica with this id or a higher id is newer than this version of the map, so
+    /// its absence from the map does not mean that it was removed.
     /// </summary>
     public ReplicaId Next { get; init; }
 
@@ -199,8 +219,8 @@ public sealed class PlacementTable
         Traits.Values.Where(static member => member.IsStandby).Select(static member => member.Node);
 
     /// <summary>
-    /// The table without the non-voting replicas of standby members. They do not count toward a replication factor, so
-    /// the planner, which assigns replicas to members, and its reports use this table.
+    /// The map without the non-voting replicas of standby members. Those replicas do not count toward a replication
+    /// factor, so the planner, which assigns replicas to members, and the planner's reports use this map.
     /// </summary>
     public PlacementTable WithoutStandby => !StandbyMembers.Any() ? this
         : new(_byShard.SetItems(All.Select(shard => KeyValuePair.Create(shard.Shard, RemoveStandbyReplicas(shard)))),
@@ -216,7 +236,7 @@ public sealed class PlacementTable
     /// <summary>True for a standby member.</summary>
     public bool IsStandby(NodeId node) => Traits.GetValueOrDefault(node)?.IsStandby == true;
 
-    /// <summary>One shard of <see cref="WithoutStandby"/>, or null.</summary>
+    /// <summary>Returns a shard's entry without the non-voting replicas of standby members, or null.</summary>
     public ShardPlacements? FindWithoutStandby(
         ShardId shard) => Find(shard) is { } found ? RemoveStandbyReplicas(found) : null;
 
@@ -244,7 +264,7 @@ public sealed class PlacementTable
         DistributesStandby = DistributesStandby,
     };
 
-    /// <summary>Returns the table with <see cref="Next"/> replaced.</summary>
+    /// <summary>Returns a copy with <see cref="Next"/> replaced.</summary>
     public PlacementTable WithNext(ReplicaId next) => next == Next ? this : new(_byShard, _changes)
     {
         Next = next,
@@ -264,17 +284,17 @@ public sealed class PlacementTable
         DistributesStandby = DistributesStandby,
     };
 
-    /// <summary>Which members encrypt at rest, and whether all must.</summary>
+    /// <summary>Which members encrypt their data at rest, and whether the cluster requires encryption.</summary>
     public ClusterEncryption Encryption { get; private init; } = ClusterEncryption.None;
 
-    /// <summary>Returns the table with <see cref="Encryption"/> replaced.</summary>
+    /// <summary>Returns a copy with <see cref="Encryption"/> replaced.</summary>
     public PlacementTable WithEncryption(ClusterEncryption encryption) => ReferenceEquals(encryption, Encryption)
         ? this
         : With(encryption, DistributesStandby);
 
     /// <summary>
-    /// True if shards are distributed among the standby members. False while each of them holds every shard. See
-    /// <see cref="StandbyLayout"/>.
+    /// True if shards are distributed among the standby members. False while every standby member holds every shard.
+    /// See <see cref="StandbyLayout"/>.
     /// </summary>
     public bool DistributesStandby { get; private init; }
 
@@ -282,7 +302,8 @@ public sealed class PlacementTable
     public PlacementTable WithDistributedStandby() => With(Encryption, distributesStandby: true);
 
     /// <summary>
-    /// True if any shard has or had a replication factor, so that the planner must choose its members.
+    /// True if any shard has or had a replication factor, so that the planner must choose the members that host that
+    /// shard.
     /// </summary>
     public bool UsesReplicationFactors { get; private init; }
 
@@ -297,7 +318,8 @@ public sealed class PlacementTable
     }
 
     /// <summary>
-    /// The replication factor of a keyspace's volumes (its shards for large values), unless they are erasure-coded.
+    /// Returns the replication factor of a keyspace's replicated (not erasure-coded) volumes, which are its shards for
+    /// large values.
     /// </summary>
     /// <param name="keyspace">
     /// The keyspace. If it has no replication factor, its volumes have one replica per member, up to 3.
@@ -323,8 +345,8 @@ public sealed class PlacementTable
     }
 
     /// <summary>
-    /// True if a site of the region may be placed on the member. If the region has no full members, any member
-    /// qualifies.
+    /// True if a site that belongs to the region may be placed on the member. If the region has no full members, any
+    /// member qualifies.
     /// </summary>
     public bool RegionAdmits(string region, NodeId member) =>
         TraitsOf(member).IsInRegion(region)
@@ -332,8 +354,8 @@ public sealed class PlacementTable
 
     /// <summary>
     /// True if the placement rules for sites allow a replica of the shard on the member. A site with a region must stay
-    /// in that region. A site without one must not share a member with another site. Other shards, and sites without a
-    /// replication factor, fit anywhere.
+    /// in that region. A site without a region must not share a member with another site. Other shards, and sites
+    /// without a replication factor, may be placed on any member.
     /// </summary>
     /// <param name="keyspaces">The keyspaces, which identify the shards that are sites.</param>
     /// <param name="shard">The shard.</param>
@@ -352,7 +374,9 @@ public sealed class PlacementTable
             : !MembersOfOtherSites(keyspaces.Find(shard)!, shard).Contains(member);
     }
 
-    /// <summary>As <see cref="KeyspaceList.ChangedSince"/>.</summary>
+    /// <summary>
+    /// Returns the shards that have changed since an earlier version, like <see cref="KeyspaceList.ChangedSince"/>.
+    /// </summary>
     public IReadOnlyCollection<ShardId>? ChangedSince(PlacementTable earlier)
     {
         ArgumentNullException.ThrowIfNull(earlier);
@@ -379,7 +403,7 @@ public sealed class PlacementTable
     }
 }
 
-/// <summary>A change to the placement map: to the desired placement, or to the reported one.</summary>
+/// <summary>A change to the placement map, which affects either the desired or the reported placement.</summary>
 public abstract record PlacementChange
 {
     private PlacementChange()
@@ -387,12 +411,12 @@ public abstract record PlacementChange
     }
 
     /// <summary>
-    /// Reports the cluster's current members. Each member gets a replica of every shard without a replication factor,
-    /// and removed members lose theirs.
+    /// Reports the cluster's current members. Each member gets a replica of every shard that has no replication factor,
+    /// and removed members lose their replicas.
     /// </summary>
     /// <param name="All">The members of the cluster's Raft group.</param>
     /// <param name="ActivatesMap">
-    /// True to activate the placement map. Until then it records nothing, even if members change.
+    /// True to activate the placement map. Until the map is activated, it records nothing, even if members change.
     /// </param>
     public sealed record Cluster(ImmutableArray<Placement> All, bool ActivatesMap) : PlacementChange;
 
@@ -404,7 +428,7 @@ public abstract record PlacementChange
     /// <summary>A member reports its zone and weight.</summary>
     public sealed record Describe(NodeId Node, string Zone, long Weight) : PlacementChange
     {
-        /// <summary>Its labels, which replace those that it had.</summary>
+        /// <summary>The member's labels, which replace its previous labels.</summary>
         public MemberLabels Labels { get; init; }
     }
 
@@ -414,18 +438,20 @@ public abstract record PlacementChange
     /// </summary>
     /// <param name="Shard">The shard.</param>
     /// <param name="DesiredAt">The version of the desired placement that the planner saw.</param>
-    /// <param name="To">The node that gains a replica, or none.</param>
-    /// <param name="From">The node that loses its replica, or none.</param>
+    /// <param name="To">The node that gains a replica, or <see cref="NodeId.None"/>.</param>
+    /// <param name="From">The node that loses its replica, or <see cref="NodeId.None"/>.</param>
     public sealed record Move(ShardId Shard, LogIndex DesiredAt, NodeId To, NodeId From) : PlacementChange
     {
         /// <summary>
-        /// True if a site whose region has no members may move to any member. It depends on the feature level of the
-        /// log entry.
+        /// True if a site whose region has no members may move to any member. The value depends on the feature level of
+        /// the log entry.
         /// </summary>
         public bool MayLeaveRegion { get; init; }
     }
 
-    /// <summary>The cluster's leader begins an automatic split, unless the keyspace has turned them off.</summary>
+    /// <summary>
+    /// The cluster's leader begins an automatic split, unless the keyspace has disabled automatic splits.
+    /// </summary>
     /// <param name="Shard">The shard to split.</param>
     /// <param name="Slot">The first slot of the new shard.</param>
     public sealed record BeginSplit(ShardId Shard, int Slot) : PlacementChange;
@@ -436,7 +462,7 @@ public abstract record PlacementChange
     /// </summary>
     /// <param name="Keyspace">The keyspace's first shard.</param>
     /// <param name="Step">The step.</param>
-    /// <param name="Percent">That shard's <see cref="ISplitMachine.ConvertedPercent"/>.</param>
+    /// <param name="Percent">The <see cref="ISplitMachine.ConvertedPercent"/> of the first shard.</param>
     /// <param name="LostCount">The number of members that forced recoveries have declared lost.</param>
     public sealed record Growth(ShardId Keyspace, GrowthStep Step, int Percent, int LostCount) : PlacementChange;
 
@@ -455,33 +481,38 @@ public abstract record PlacementChange
     public sealed record Mode(NodeId Node, MemberMode NewMode, long MaintenanceEnd) : PlacementChange;
 
     /// <summary>
-    /// A recovery from quorum loss makes the map agree with the surviving replicas of a shard, whose log may have
-    /// become shorter.
+    /// After a recovery from quorum loss, updates the map to match the surviving replicas of a shard. The recovery may
+    /// have lost the end of the shard's log.
     /// </summary>
     /// <param name="Shard">The shard.</param>
-    /// <param name="DesiredAt">The version that the recovery knew. If that has changed, nothing happens.</param>
-    /// <param name="Replicas">The listed replicas with their new roles. One without an id is a new replica.</param>
+    /// <param name="DesiredAt">
+    /// The version of the desired placement that the recovery saw. The change is ignored if the current version
+    /// differs.
+    /// </param>
+    /// <param name="Replicas">The replicas with their new roles. A replica without an id is a new replica.</param>
     public sealed record Reinstate(ShardId Shard, LogIndex DesiredAt, ImmutableArray<Placement> Replicas)
         : PlacementChange;
 
     /// <summary>
-    /// Adds a volume (a shard for large values) to a keyspace, unless another one was added concurrently or a member
-    /// cannot hold it.
+    /// Adds a volume (a shard for large values) to a keyspace, unless another volume was added concurrently or one of
+    /// the given members cannot host the volume.
     /// </summary>
     /// <param name="Keyspace">The keyspace's first shard.</param>
-    /// <param name="ExpectedCount">The number of volumes that the keyspace must have before.</param>
+    /// <param name="ExpectedCount">The number of volumes that the keyspace must have before this change.</param>
     /// <param name="IsCoded">True if the volume is to use the keyspace's erasure code.</param>
-    /// <param name="Nodes">The members that host its initial voters.</param>
+    /// <param name="Nodes">The members that host the volume's initial voters.</param>
     public sealed record AddVolume(ShardId Keyspace, int ExpectedCount, bool IsCoded, ImmutableArray<NodeId> Nodes)
         : PlacementChange;
 
     /// <summary>A member reports the state of a site.</summary>
     /// <param name="Shard">The site.</param>
-    /// <param name="IsCaughtUp">True if it has caught up. False if it is unusable, and must be replaced.</param>
+    /// <param name="IsCaughtUp">
+    /// True if the site has caught up. False if the site is unusable, and must be replaced.
+    /// </param>
     public sealed record Site(ShardId Shard, bool IsCaughtUp) : PlacementChange
     {
         /// <summary>
-        /// The members for the site that replaces it. Default: empty, which means the same members as now.
+        /// The members that host the replacement site. Default: empty, which means the members of the current site.
         /// </summary>
         public ImmutableArray<NodeId> Members { get; init; } = [];
     }
@@ -494,22 +525,26 @@ public abstract record PlacementChange
     public sealed record DistributeStandby : PlacementChange;
 
     /// <summary>
-    /// Moves a replica among the standby members. The move must not leave the shard with fewer replicas than its
+    /// Moves a replica between standby members. The move must not leave the shard with fewer standby replicas than its
     /// replication factor in the standby region.
     /// </summary>
     /// <param name="Step">The move.</param>
     public sealed record StandbyMove(Move Step) : PlacementChange;
 
-    /// <summary>Begins a planned switch, in which the standby members and the full members exchange roles.</summary>
-    /// <param name="To">One of the standby members. Once it is a full member, a repetition has no effect.</param>
+    /// <summary>
+    /// Begins a planned switchover, in which the standby members and the full members exchange roles.
+    /// </summary>
+    /// <param name="To">
+    /// Any one of the standby members. Once that member is a full member, repeating this change has no effect.
+    /// </param>
     public sealed record Switch(NodeId To) : PlacementChange;
 
     /// <summary>A member reports that it encrypts its data directory. It cannot turn encryption off later.</summary>
     public sealed record Encrypts(NodeId Node) : PlacementChange;
 
     /// <summary>
-    /// Advances the next replica id. The map's log may have lost its newest entries, and the ids that they assigned
-    /// must not be reused.
+    /// Advances the next replica id by a safety margin. The log of the cluster's Raft group may have lost its newest
+    /// entries, and the ids that those entries assigned must not be reused.
     /// </summary>
     public sealed record SkipIds : PlacementChange;
 
@@ -519,9 +554,9 @@ public abstract record PlacementChange
     /// </summary>
     /// <param name="Shard">The shard.</param>
     /// <param name="DesiredAt">
-    /// The version of the desired placement that the leader saw. The report is ignored if that has changed.
+    /// The version of the desired placement that the leader saw. The report is ignored if the current version differs.
     /// </param>
-    /// <param name="Members">All members, in order of id.</param>
+    /// <param name="Members">All replicas in the shard's Raft membership, in order of id.</param>
     /// <param name="At">The index in the shard's log to which the membership refers.</param>
     public sealed record Report(ShardId Shard, LogIndex DesiredAt, ImmutableArray<Placement> Members, LogIndex At) : PlacementChange;
 }

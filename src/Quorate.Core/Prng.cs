@@ -3,9 +3,13 @@ using System.Numerics;
 namespace Quorate.Core;
 
 /// <summary>
-/// A seeded pseudo-random generator: xoshiro256**, initialized by SplitMix64. The sequence of a seed must never change.
+/// A seeded pseudo-random generator: xoshiro256**, initialized by SplitMix64. The sequence that a given seed produces
+/// must never change.
 /// </summary>
-/// <remarks>Blackman and Vigna, "Scrambled linear pseudorandom number generators" (2018). Not for secrets.</remarks>
+/// <remarks>
+/// See Blackman and Vigna, "Scrambled linear pseudorandom number generators" (2018). The generator is not
+/// cryptographically secure.
+/// </remarks>
 public sealed class Prng
 {
     private ulong _s0;
@@ -23,8 +27,8 @@ public sealed class Prng
     }
 
     /// <summary>
-    /// Derives an independent generator, so that an extra draw in one component does not change the numbers of the
-    /// others.
+    /// Derives an independent generator for one component, so that drawing an extra number in that component does not
+    /// change the sequences of other components.
     /// </summary>
     /// <param name="streamId">Any constant that identifies the component.</param>
     public Prng Split(ulong streamId) => unchecked(new(Next() ^ (streamId * 0x9E3779B97F4A7C15)));

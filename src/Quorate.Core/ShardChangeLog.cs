@@ -2,7 +2,7 @@ namespace Quorate.Core;
 
 /// <summary>
 /// A linked history of the shards that changed between versions of an immutable list, so that a consumer need not scan
-/// the whole list. Nodes are compared by reference.
+/// the whole list. Each instance is one element of the history, and instances are compared by reference.
 /// </summary>
 internal sealed class ShardChangeLog
 {
@@ -18,8 +18,8 @@ internal sealed class ShardChangeLog
     public static ShardChangeLog Begin() => new(default, previous: null, count: 0);
 
     /// <summary>
-    /// Appends a change. When the history is full it starts a new one instead, so that old nodes can be collected.
-    /// <see cref="Since"/> then returns null for older versions.
+    /// Appends a change. If the history has reached its maximum length, this method starts a new history instead, so
+    /// that old elements can be garbage-collected. <see cref="Since"/> then returns null for older versions.
     /// </summary>
     public ShardChangeLog With(ShardId shard) => _count < MaxLength ? new(shard, this, _count + 1) : Begin();
 
@@ -27,7 +27,8 @@ internal sealed class ShardChangeLog
     public ShardChangeLog With(IEnumerable<ShardId> shards) => shards.Aggregate(this, static (changes, shard) => changes.With(shard));
 
     /// <summary>
-    /// Returns the shards that changed after <paramref name="earlier"/>, or null if that node is not in this history.
+    /// Returns the shards that changed after <paramref name="earlier"/>, or null if that element is not in this
+    /// history.
     /// </summary>
     public IReadOnlyCollection<ShardId>? Since(ShardChangeLog earlier)
     {

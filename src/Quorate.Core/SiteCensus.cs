@@ -1,28 +1,28 @@
 namespace Quorate.Core;
 
 /// <summary>
-/// Computes the health of a keyspace's sites. Each site is a shard with a full copy of the data that accepts writes on
-/// its own (<see cref="KeyspaceSite"/>). As in Dynamo, a write must reach W sites and a read R sites.
+/// Computes the health of a keyspace's sites. Each site is a shard with a full copy of the data that accepts writes
+/// independently (<see cref="KeyspaceSite"/>). As in Dynamo, a write must reach W sites, and a read must reach R sites.
 /// </summary>
 /// <param name="keyspace">The keyspace.</param>
 /// <param name="table">The placement map.</param>
 /// <param name="members">Maps each member of the cluster to whether it is reachable.</param>
 public sealed class SiteCensus(Keyspace keyspace, PlacementTable table, IReadOnlyDictionary<NodeId, bool> members)
 {
-    /// <summary>True if enough sites are serving to reach both W and R.</summary>
+    /// <summary>True if enough sites are serving to form both a write quorum (W) and a read quorum (R).</summary>
     public bool IsAvailable => MeetsQuorums(keyspace.Sites.Count(IsServing));
 
     /// <summary>True if at least one site is serving, so that new sites can copy the data from it.</summary>
     public bool HasServingSite => keyspace.Sites.Any(IsServing);
 
     /// <summary>
-    /// True if too many sites have lost their data or are still copying it: the others cannot reach W or R, or may lack
-    /// an acknowledged write.
+    /// True if too many sites have lost their data or are still copying it. The remaining sites then cannot form a
+    /// write or read quorum, or may lack an acknowledged write.
     /// </summary>
     public bool LacksSitesWithData => keyspace.Sites.Count(LacksData) is var lacking
         && (lacking >= keyspace.Quorums.Write || !MeetsQuorums(keyspace.Sites.Length - lacking));
 
-    /// <summary>The members of the cluster that have a replica of the site, or are getting one.</summary>
+    /// <summary>Returns the cluster members that have a replica of the site, or are assigned a replica.</summary>
     public IEnumerable<NodeId> MembersOf(KeyspaceSite site)
     {
         ArgumentNullException.ThrowIfNull(site);

@@ -27,13 +27,14 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     {
         Keyspace? keyspace = keyspaces.Find(shard);
 
-        // The first shard of a keyspace with volumes indexes their files. Every standby member needs that index to
-        // decide which files it may delete.
+        // The first shard of a keyspace with volumes stores the index of the volumes' files. Every standby member needs
+        // that index to decide which files it may delete.
         bool isIndex = keyspace is { Volumes.IsEmpty: false } && keyspace.Shard == shard;
         int factor = table.DistributesStandby && !isIndex ? table.Find(shard)?.ReplicationFactor ?? 0 : 0;
 
         // Several sites (full copies of a keyspace) may share a standby member, so the number of sites adds no
-        // redundancy here. Each site therefore gets as many replicas as all sites have together.
+        // redundancy in the standby region. Each site therefore gets as many standby replicas as all sites together
+        // have on the voting members.
         return factor == 0 ? Members.Count : Math.Min(Members.Count, factor * Math.Max(1, keyspace?.Sites.Length ?? 0));
     }
 
@@ -44,8 +45,8 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
         ShardId shard) => Math.Clamp(AssignedMembersOf(shard).Count, 1, Math.Max(1, ReplicationFactorOf(shard)));
 
     /// <summary>
-    /// The smallest number of standby replicas that overlaps every majority of them. Data that this many replicas store
-    /// thus survives a failover to any majority.
+    /// The smallest number of standby replicas that intersects every majority of the shard's standby replicas. Data
+    /// that is stored on this many replicas thus survives a failover to any majority.
     /// </summary>
     public int OverlapQuorumOf(ShardId shard) => (ReplicaCountOf(shard) + 1) / 2;
 

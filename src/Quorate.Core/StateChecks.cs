@@ -5,10 +5,10 @@ namespace Quorate.Core;
 /// <summary>One replica's result in a consistency check.</summary>
 /// <param name="Replica">The replica.</param>
 /// <param name="Generation">
-/// The generation of the replica's files, which changes when they are replaced, for example by a snapshot. The report
-/// applies only to that generation.
+/// The generation of the replica's files, which changes when the files are replaced, for example by a snapshot. The
+/// report applies only to that generation.
 /// </param>
-/// <param name="Hash">The hash of its state as of the entry that began the check.</param>
+/// <param name="Hash">The hash of the replica's state as of the entry that began the check.</param>
 public readonly record struct StateReport(ReplicaId Replica, int Generation, ulong Hash)
 {
     /// <summary>The minimum size of an encoded report.</summary>
@@ -27,12 +27,14 @@ public readonly record struct StateReport(ReplicaId Replica, int Generation, ulo
 }
 
 /// <summary>
-/// A consistency check of a shard. Each replica hashes its state as of the same log entry, where all correct replicas
-/// have the same state.
+/// A consistency check of a shard. Each replica hashes its state as of the same log entry, at which all correct
+/// replicas have the same state.
 /// </summary>
 /// <param name="At">The index of that entry, which identifies the check.</param>
-/// <param name="Format">The hash format. Only builds that support it take part.</param>
-/// <param name="Voters">The shard's voters as of that entry. A majority of them determines the correct hash.</param>
+/// <param name="Format">The hash format. Only replicas whose build supports this format take part.</param>
+/// <param name="Voters">
+/// The shard's voters as of that entry. The hash that a majority of these voters report counts as correct.
+/// </param>
 /// <param name="Reports">The reports so far, at most one per replica, in log order.</param>
 public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaId> Voters, ImmutableArray<StateReport> Reports)
 {
@@ -40,7 +42,7 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
     private const int MaxReports = 1024; // The maximum size of a Raft group.
 
     /// <summary>
-    /// The hash that a majority of the voters reported, which counts as correct. Null while there is none.
+    /// The hash that a majority of the voters reported, which counts as correct. Null while no hash has a majority.
     /// </summary>
     public ulong? MajorityHash => Majority(Voters, Reports);
 
@@ -49,7 +51,7 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
     /// </summary>
     public bool IsUndecided => MajorityHash is null && !Voters.IsEmpty && Voters.All(HasReported);
 
-    /// <summary>The reports that differ from the agreed hash.</summary>
+    /// <summary>The reports whose hash differs from <see cref="MajorityHash"/>.</summary>
     public IEnumerable<StateReport> DivergentReports =>
         Reports.Where(report => MajorityHash is { } majority && report.Hash != majority);
 
@@ -57,8 +59,8 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
     public bool HasReported(ReplicaId replica) => Reports.Any(report => report.Replica == replica);
 
     /// <summary>
-    /// Returns the check with a report added. Returns null if the report belongs to another check, is a duplicate, or
-    /// exceeds the limit.
+    /// Returns a copy of the check with a report added. Returns null if the report belongs to another check, if the
+    /// replica has already reported, or if the check already has the maximum number of reports.
     /// </summary>
     public StateCheck? With(LogIndex at, StateReport report) =>
         at != At || HasReported(report.Replica) || Reports.Length == MaxReports ? null : this with { Reports = Reports.Add(report) };
@@ -67,8 +69,8 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
     public bool BecameUndecided => IsUndecided && Reports is [.., var last] && Voters.Contains(last.Replica);
 
     /// <summary>
-    /// Encodes the check: format u8 (1), index varuint, hash format varuint, n varuint, n x voter u64, m varuint, m
-    /// reports.
+    /// Encodes the check as: record format (u8, always 1) | index (varuint) | hash format (varuint) | voter count
+    /// (varuint) | voters (u64 each) | report count (varuint) | reports.
     /// </summary>
     public void Write(ByteWriter writer)
     {
@@ -82,8 +84,8 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
     }
 
     /// <summary>
-    /// Decodes the output of <see cref="Write"/>. Returns null for a malformed record, which is harmless because the
-    /// next check replaces it.
+    /// Decodes the output of <see cref="Write"/>. Returns null for a malformed record. Ignoring such a record is
+    /// harmless, because the next check replaces it.
     /// </summary>
     public static StateCheck? Read(ReadOnlySpan<byte> record)
     {
@@ -111,17 +113,17 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
 
 /// <summary>
 /// The consistency checks of a cluster whose feature level (its replicated protocol version) is below
-/// <see cref="FeatureLevel.HostChecks"/>. The machine's own commands start them and report their results, and the
-/// machine stores them. Only machines older than that level implement this.
+/// <see cref="FeatureLevel.HostChecks"/>. The state machine's own commands start the checks and report their results,
+/// and the machine stores the results. Only machine types that predate that level implement this interface.
 /// </summary>
 public interface ILegacyChecks
 {
-    /// <summary>The latest check, or null. It is a new object after each change.</summary>
+    /// <summary>The latest check, or null. The property returns a new object after each change.</summary>
     StateCheck? Last { get; }
 
     /// <summary>
-    /// Returns the command that starts a check and replaces the last one. Its entry becomes
-    /// <see cref="StateCheck.At"/>.
+    /// Returns the command that starts a new check, which replaces the previous check. The index of the command's entry
+    /// becomes <see cref="StateCheck.At"/>.
     /// </summary>
     ReadOnlyMemory<byte> Begin();
 

@@ -4,20 +4,20 @@ using System.Numerics;
 namespace Quorate.Core;
 
 /// <summary>
-/// Hashes a state in steps, so that a large state does not block other work. An instance computes one hash.
+/// Hashes a state in steps, so that hashing a large state does not block other work. Each instance computes one hash.
 /// </summary>
 public interface IStateHasher
 {
     /// <summary>
-    /// The version of the hash; see <see cref="StateCheck.Format"/>. It must change whenever the input or the algorithm
-    /// changes, so that incompatible builds are not compared.
+    /// The version of the hash; see <see cref="StateCheck.Format"/>. The version must change whenever the input or the
+    /// algorithm changes, so that hashes from incompatible builds are not compared.
     /// </summary>
     int Format { get; }
 
     /// <summary>The hash, which is valid once <see cref="Step"/> has returned true.</summary>
     ulong Value { get; }
 
-    /// <summary>Hashes the next part. Successive steps may run on different threads.</summary>
+    /// <summary>Hashes the next portion of the state. Successive steps may run on different threads.</summary>
     /// <param name="store">The state, which must be the same for every step.</param>
     /// <param name="bytes">The approximate number of bytes to read.</param>
     /// <returns>True if the hash is complete.</returns>
@@ -62,12 +62,16 @@ public struct StateHash
 /// Hashes a machine's records, except those that a compaction may drop. The hash therefore does not depend on which
 /// compactions have run.
 /// </summary>
-/// <param name="newFilter">As <see cref="IStateMachine.CreateCompactionFilter"/>.</param>
+/// <param name="newFilter">
+/// Creates the compaction filter; see <see cref="IStateMachine.CreateCompactionFilter"/>.
+/// </param>
 public sealed class RecordHasher(Func<IStoreReader, ICompactionFilter?> newFilter) : IStateHasher
 {
     private ICompactionFilter? _filter;
     private StateHash _hash;
-    private byte[] _resumeKey = [1]; // The next step's first key. Keys that begin with 0 are not the machine's.
+
+    // The first key of the next step. Keys that begin with byte 0 belong to the replica, not to the state machine.
+    private byte[] _resumeKey = [1];
     private bool _hasBegun;
 
     /// <inheritdoc/>

@@ -4,10 +4,13 @@ using Quorate.Node.Loop;
 namespace Quorate.Node;
 
 /// <summary>
-/// Thread-local state of a thread of a protocol server (a door). To save context switches, such a thread can run the
-/// node's work for its own requests inline: an iteration (a turn) of an idle Raft event loop, and the log's fsync. The
-/// thread claims that work while it submits requests, and runs it afterwards in <see cref="RunClaimedWork"/>. Loop 0,
-/// the system loop, hosts the cluster's metadata and the keyspace <c>default</c>. The other event loops are data loops.
+/// The thread-local state of a protocol server thread. (A protocol server is also called a door.) To save context
+/// switches, such a thread can run the node's work for its own requests inline. That work is one iteration (a turn) of
+/// an idle Raft event loop, and the log's fsync. The thread claims the work while it submits requests, and runs the
+/// work afterwards in <see cref="RunClaimedWork"/>.
+///
+/// Event loop 0, the system loop, hosts the cluster's metadata and the keyspace <c>default</c>. The other event loops
+/// are called data loops.
 /// </summary>
 public static class DoorThread
 {
@@ -28,7 +31,7 @@ public static class DoorThread
 
     [ThreadStatic]
 
-    // The data loops to which this thread has posted items without waking them.
+    // The data loops to which this thread has posted items without waking the loops' threads.
     private static Queue<NodeLoop>? _deferredLoops;
 
     // The number and total size of the commands submitted since the loop was claimed or its wake-up deferred.
@@ -42,12 +45,15 @@ public static class DoorThread
     private static bool _isRunningLoop;
 
     private const int MaxInlineBytes = 128 * 1024;
-    private const int MaxTurns = 16; // Per call of RunClaimedWork, so that busy clients cannot hold the thread forever.
+
+    // The maximum number of loop iterations per call of RunClaimedWork, so that busy clients cannot occupy the thread
+    // indefinitely.
+    private const int MaxTurns = 16;
 
     /// <summary>
-    /// True while the door has more requests ready to submit. The thread then does not claim the system loop's turn, so
-    /// that the requests can form one batch. Otherwise it may run the idle loop itself, which saves a single client two
-    /// wake-ups.
+    /// True while the protocol server has more requests ready to submit. The thread then does not start an iteration of
+    /// the system loop, so that the requests can form one batch. If false, the thread may run the idle loop itself,
+    /// which saves two thread wake-ups when there is only one client.
     /// </summary>
     public static bool HasMoreRequests
     {
@@ -56,9 +62,9 @@ public static class DoorThread
     }
 
     /// <summary>
-    /// The caller that is submitting requests, if its continuations only write a reply and never block. Any thread of
-    /// the node may run those. If it is null, continuations run on the thread pool, because a caller that blocks would
-    /// delay the log.
+    /// The caller that is submitting requests, provided that its continuations only write a reply and never block. Any
+    /// thread of the node may run such continuations. If this property is null, continuations run on the thread pool,
+    /// because a continuation that blocks would delay the log.
     /// </summary>
     public static IInlineCaller? Caller
     {
@@ -68,13 +74,14 @@ public static class DoorThread
 
     /// <summary>
     /// Permanently allows the node to run its work on this thread. While the node's own threads sleep, this thread
-    /// processes the requests that it submits, in one turn with one fsync, and replies to them. That saves the
-    /// wake-ups. The work happens in <see cref="RunClaimedWork"/>. The thread must call it after submitting its
-    /// requests and before it waits for anything, because the node makes no progress until then.
+    /// processes the requests that it submits, in one loop iteration with one fsync, and replies to those requests.
+    /// That avoids waking the node's threads. The work happens in <see cref="RunClaimedWork"/>. The thread must call
+    /// that method after submitting its requests and before it blocks, because the claimed work makes no progress until
+    /// then.
     /// </summary>
     /// <param name="beforeWait">
     /// Called before a disk read, an fsync or a computation that is expected to be slow, so that another thread can
-    /// take over its clients. It is called often, and must not throw.
+    /// take over this thread's client connections. The callback is called often, and must not throw.
     /// </param>
     public static void AllowInlineWork(Action beforeWait) => _beforeWait = beforeWait;
 
@@ -95,13 +102,13 @@ public static class DoorThread
     }
 
     /// <summary>
-    /// True if this thread may run a loop in place of that loop's own thread. It may not while it runs a loop or has
-    /// claimed one, because each loop would delay the other.
+    /// True if this thread may run an event loop in place of that loop's own thread. False while this thread is running
+    /// a loop or has claimed a loop, because the two loops would delay each other.
     /// </summary>
     internal static bool MayRunLoop => !_isRunningLoop && _claimedLoop is null;
 
     /// <summary>
-    /// Runs the work that this thread has claimed or deferred. It may wait for the disk, and never throws.
+    /// Runs the work that this thread has claimed or deferred. The method may wait for the disk, and never throws.
     /// </summary>
     public static void RunClaimedWork()
     {
@@ -109,7 +116,7 @@ public static class DoorThread
         {
             if (_claimedLoop is { } loop)
             {
-                WakeDeferred(); // The system loop's fsync and replies must not wait for a data loop's turn.
+                WakeDeferred(); // The system loop's fsync and replies must not wait for an iteration of a data loop.
                 _claimedLoop = null;
                 if (turns++ < MaxTurns) { loop.RunInline(); }
                 else { loop.CancelInline(); }
@@ -126,8 +133,8 @@ public static class DoorThread
         }
     }
 
-    // Claims the idle loop's next turn. Returns true if this thread will run that turn after it has submitted all its
-    // requests.
+    // Claims the next iteration of an idle loop. Returns true if this thread will run that iteration after it has
+    // submitted all its requests.
     internal static bool TryClaim(NodeLoop loop)
     {
         if (_beforeWait is null || _claimedLoop is not null) { return false; }
@@ -135,8 +142,9 @@ public static class DoorThread
         return true;
     }
 
-    // Returns true if the caller may post to this data loop without waking it, because RunClaimedWork will run it or
-    // wake it. Unlike TryClaim, this claims nothing, so another thread may run or wake the loop first.
+    // Returns true if the caller may post to this data loop without waking the loop's thread, because RunClaimedWork
+    // will run the loop or wake its thread. Unlike TryClaim, this method claims nothing, so another thread may run or
+    // wake the loop first.
     internal static bool TryDeferWake(NodeLoop loop)
     {
         if (loop.Index == 0 || _beforeWait is null || !MayRunLoop) { return false; }
@@ -152,8 +160,8 @@ public static class DoorThread
         while (_deferredLoops?.TryDequeue(out NodeLoop? loop) == true) { loop.Inbox.ClaimOrWake(mayInline: false); }
     }
 
-    // Counts a submitted command. Once several commands exceed MaxInlineBytes in total, the loops' own threads take
-    // over, so that parsing, syncing and applying overlap.
+    // Counts a submitted command. Once two or more commands exceed MaxInlineBytes in total, this thread hands the loops
+    // back to their own threads, so that parsing, syncing and applying overlap.
     internal static void CountProposal(NodeLoop loop, int bytes)
     {
         if (_claimedLoop != loop && _deferredLoops is not { Count: > 0 }) { return; }
@@ -162,7 +170,7 @@ public static class DoorThread
         ReleaseLoops();
     }
 
-    // Returns true if this thread claims the next fsync. It then calls SyncInline or ReleaseClaim.
+    // Returns true if this thread claims the next fsync. The thread must then call SyncInline or ReleaseClaim.
     internal static bool TryClaim(SyncThread log)
     {
         if (_beforeWait is null || _claimedSync is not null) { return false; }
@@ -171,8 +179,8 @@ public static class DoorThread
     }
 
     /// <summary>
-    /// Hands this thread's pending proposals, replies and claimed work to other threads. Call it before a wait for the
-    /// disk or a long computation.
+    /// Hands this thread's pending proposals, replies and claimed work to other threads. Call this method before
+    /// waiting for the disk or starting a long computation.
     /// </summary>
     public static void BeforeBlocking()
     {
@@ -202,8 +210,9 @@ public static class DoorThread
 public interface IInlineCaller
 {
     /// <summary>
-    /// Prefetches the keys that the read will look up in the view (<see cref="IStoreReader.PrefetchFor"/>). It is
-    /// called at most once, before the read has its result, and only if the read may need the disk. It must not throw.
+    /// Prefetches the keys that the caller's pending read will look up in the view
+    /// (<see cref="IStoreReader.PrefetchFor"/>). The method is called at most once per read, before the read completes,
+    /// and only if the read may need the disk. It must not throw.
     /// </summary>
     void PrefetchFor(IReadView view)
     {

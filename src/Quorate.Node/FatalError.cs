@@ -3,7 +3,7 @@ using Quorate.Core;
 namespace Quorate.Node;
 
 /// <summary>
-/// The reason why a node stopped itself. It acknowledges nothing afterwards, and the process must exit.
+/// The reason why a node stopped itself. The node acknowledges no request afterwards, and the process must exit.
 /// </summary>
 /// <param name="Cause">The exception.</param>
 public sealed record FatalError(Exception Cause)
@@ -14,7 +14,10 @@ public sealed record FatalError(Exception Cause)
     /// <summary>The process's exit code: 12 for damaged or lost files, and 1 for everything else.</summary>
     public int ExitCode => Cause is DiskException { Fault: DiskFault.NotFound } ? IntegrityExitCode : ExitCodeOf(Cause);
 
-    /// <summary>The exit code for an exception of <see cref="NodeRuntime.Start"/> or of the node's threads.</summary>
+    /// <summary>
+    /// Returns the exit code for an exception thrown by <see cref="NodeRuntime.Start"/> or on one of the node's
+    /// threads.
+    /// </summary>
     public static int ExitCodeOf(Exception cause)
     {
         for (Exception? e = cause; e is not null; e = e.InnerException)

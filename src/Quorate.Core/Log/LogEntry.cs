@@ -1,20 +1,24 @@
 namespace Quorate.Core;
 
 /// <summary>
-/// An index and the term of the entry there. The pair identifies one entry across all replicas (Raft paper, 5.3).
+/// A log index and the term of the entry at that index. The pair identifies one entry across all replicas (Raft paper,
+/// 5.3).
 /// </summary>
 /// <param name="Index">Position in the log.</param>
 /// <param name="Term">Term of the entry at that position.</param>
 public readonly record struct LogPosition(LogIndex Index, Term Term)
 {
-    /// <summary>Before the first entry.</summary>
+    /// <summary>The position before the first entry.</summary>
     public static readonly LogPosition Zero;
 
     /// <inheritdoc/>
     public override string ToString() => $"{Index}@{Term}";
 }
 
-/// <summary>The type of an entry's payload. The values are stored and sent, so they never change.</summary>
+/// <summary>
+/// The type of an entry's payload. The numeric values are stored on disk and sent over the network, so they must never
+/// change.
+/// </summary>
 public enum EntryKind : byte
 {
     /// <summary>The no-op entry that a new leader appends (Raft paper, section 8).</summary>
@@ -28,13 +32,15 @@ public enum EntryKind : byte
 }
 
 /// <summary>One entry of a shard's log.</summary>
-/// <param name="Index">Its position.</param>
+/// <param name="Index">The entry's index in the log.</param>
 /// <param name="Term">Term of the leader that created it.</param>
 /// <param name="Kind">The type of the payload.</param>
-/// <param name="Payload">Valid only while a log holds the entry. Copy it to keep it longer.</param>
+/// <param name="Payload">
+/// The payload, which is valid only while a log holds the entry. Copy the payload to keep it longer.
+/// </param>
 public readonly record struct LogEntry(LogIndex Index, Term Term, EntryKind Kind, ReadOnlyMemory<byte> Payload)
 {
-    /// <summary>Index and term.</summary>
+    /// <summary>The entry's index and term.</summary>
     public LogPosition Position => new(Index, Term);
 
     /// <inheritdoc/>
@@ -45,9 +51,9 @@ public readonly record struct LogEntry(LogIndex Index, Term Term, EntryKind Kind
 /// The state that a replica must persist before it responds (Raft paper, figure 2, "Persistent state").
 /// </summary>
 /// <param name="Term">Latest term this replica has seen.</param>
-/// <param name="Vote">The candidate that it voted for in that term, or none.</param>
+/// <param name="Vote">The candidate that the replica voted for in that term, or <see cref="ReplicaId.None"/>.</param>
 /// <param name="Commit">
-/// The highest index known to be committed. Unlike in the paper it is persisted, but lazily, so it may lag after a
-/// restart.
+/// The highest index known to be committed. Unlike in the paper, the commit index is persisted. It is written lazily,
+/// so it may be out of date after a restart.
 /// </param>
 public readonly record struct HardState(Term Term, ReplicaId Vote, LogIndex Commit);

@@ -7,9 +7,10 @@ namespace Quorate.Core;
 public interface IStoreReader
 {
     /// <summary>Looks up a key.</summary>
-    /// <param name="key">At least 1 byte.</param>
+    /// <param name="key">The key, which has at least 1 byte.</param>
     /// <param name="value">
-    /// Points into the store's memory. Valid until the reader is disposed or, for a writer, until the next write.
+    /// Receives the value, which points into the store's memory. The value is valid until the reader is disposed or, if
+    /// the reader is an <see cref="IStoreWriter"/>, until the next write.
     /// </param>
     /// <returns>False if the key has no value.</returns>
     bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value);
@@ -18,17 +19,20 @@ public interface IStoreReader
     /// Finds the first key at or after <paramref name="from"/> that starts with <paramref name="prefix"/>.
     /// </summary>
     /// <param name="prefix">
-    /// Exactly the filter prefix of the wanted keys (<see cref="IStateMachine.FilterPrefixLength"/>), so that the
-    /// filters of SST files can rule them out.
+    /// The exact filter prefix of the requested keys (<see cref="IStateMachine.FilterPrefixLength"/>), so that the
+    /// filter of an SST file can show that the file contains no such key.
     /// </param>
-    /// <param name="from">Starts with the prefix.</param>
-    /// <param name="key">Valid as long as <paramref name="value"/>.</param>
-    /// <param name="value">Valid until the reader is disposed or, for a writer, written to.</param>
-    /// <returns>False if there is none.</returns>
+    /// <param name="from">The lower bound of the search, which must start with the prefix.</param>
+    /// <param name="key">Receives the key, which is valid as long as <paramref name="value"/>.</param>
+    /// <param name="value">
+    /// Receives the value, which is valid until the reader is disposed or, if the reader is an
+    /// <see cref="IStoreWriter"/>, until the next write.
+    /// </param>
+    /// <returns>False if there is no such key.</returns>
     bool TryGetFirst(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value);
 
-    /// <summary>As <see cref="TryGet"/>, for a caller that needs only a prefix of the value.</summary>
+    /// <summary>Like <see cref="TryGet"/>, for a caller that needs only a prefix of the value.</summary>
     bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head)
     {
         bool found = TryGet(key, out ReadOnlySpan<byte> value);
@@ -36,7 +40,7 @@ public interface IStoreReader
         return found;
     }
 
-    /// <summary>As <see cref="TryGetFirst"/>, for a caller that needs only a prefix of the value.</summary>
+    /// <summary>Like <see cref="TryGetFirst"/>, for a caller that needs only a prefix of the value.</summary>
     bool TryGetFirstHead(
         ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, out ReadOnlySpan<byte> key, out ValueHead head)
     {
@@ -51,8 +55,8 @@ public interface IStoreReader
     ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper);
 
     /// <summary>
-    /// Starts the disk read that <see cref="TryGetFirst"/> will soon need, and changes nothing. For
-    /// <see cref="TryGet"/> of a key that is its own filter prefix, pass that key twice.
+    /// Starts the disk read that <see cref="TryGetFirst"/> will soon need. Changes no state. To prefetch for a
+    /// <see cref="TryGet"/> of a key that is its own filter prefix, pass that key as both arguments.
     /// </summary>
     void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
     {
@@ -108,7 +112,8 @@ public interface ICursor : IDisposable
 }
 
 /// <summary>
-/// A snapshot of the shard's data at one applied index. Any thread may use and dispose of it, but only one at a time.
+/// A snapshot of the shard's data at one applied index. The view may be used and disposed on any thread, but by only
+/// one thread at a time.
 /// </summary>
 public interface IReadView : IStoreReader, IDisposable
 {
@@ -116,8 +121,9 @@ public interface IReadView : IStoreReader, IDisposable
     LogIndex AppliedIndex { get; }
 
     /// <summary>
-    /// The part of the view that is flushed to tables. It is valid as long as the view. Every compaction filter that
-    /// dropped records from the view was created from this state or an earlier one.
+    /// The part of the view that is flushed to SST files. The returned reader is valid as long as the view. Every
+    /// compaction filter that dropped records from the view was created from this flushed state or from an earlier
+    /// state.
     /// </summary>
     IStoreReader Flushed { get; }
 
@@ -126,21 +132,28 @@ public interface IReadView : IStoreReader, IDisposable
     /// </summary>
     bool BenefitsFromPrefetch => false;
 
-    /// <summary>Opens a cursor for one pass over much data. What it reads does not enter the store's cache.</summary>
+    /// <summary>
+    /// Opens a cursor for a single pass over a large amount of data. The blocks that the cursor reads are not added to
+    /// the store's cache.
+    /// </summary>
     /// <param name="lower">As in <see cref="IStoreReader.OpenCursor"/>.</param>
     /// <param name="upper">As in <see cref="IStoreReader.OpenCursor"/>.</param>
     /// <param name="skipped">
-    /// Null to fail at a damaged block. Otherwise a forward move passes over the block and reports its last key. The
-    /// cursor may then show rows that the block had overwritten or deleted.
+    /// If null, the cursor throws at a corrupt block. Otherwise a forward move skips the corrupt block, and calls this
+    /// callback with the block's last key. The cursor may then return older rows that the skipped block had overwritten
+    /// or deleted.
     /// </param>
     ICursor OpenScan(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, Action<byte[]>? skipped) =>
         OpenCursor(lower, upper);
 
     /// <summary>
-    /// Caches a digest for each key range, and replaces all earlier digests. The store keeps them in memory and does
-    /// not interpret them. Incremental backups use them to skip unchanged ranges.
+    /// Caches a digest for each key range, and replaces all earlier digests. The store keeps the digests in memory and
+    /// does not interpret them. Incremental backups use the digests to skip unchanged ranges.
     /// </summary>
-    /// <param name="ranges">In ascending order, from the empty key on. Each range ends where the next begins.</param>
+    /// <param name="ranges">
+    /// The lower bound and digest of each range, in ascending order, starting with the empty key. Each range ends where
+    /// the next range begins.
+    /// </param>
     void CacheRangeDigests(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges)
     {
     }
@@ -158,22 +171,25 @@ public interface IReadView : IStoreReader, IDisposable
     bool MayHaveWritten(LogIndex after, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => after != AppliedIndex;
 
     /// <summary>
-    /// Disposes of the view and lets the store reuse the object immediately. The caller must hold the only reference,
-    /// and must not use it again.
+    /// Disposes of the view and lets the store reuse the object immediately. The caller must hold the only reference to
+    /// the view, and must not use the view again.
     /// </summary>
     void Recycle() => Dispose();
 }
 
 /// <summary>
 /// Write access for a state machine while it applies commands. The machine sees its own writes immediately. Snapshots
-/// (<see cref="IReadView"/>) see them only after the host, the replica that runs the machine, has published them.
+/// (<see cref="IReadView"/>) see the writes only after the host, which is the replica that runs the machine, has
+/// published them.
 /// </summary>
 public interface IStoreWriter : IStoreReader
 {
     /// <summary>Sets a key's value. Keys that begin with byte 0 are reserved for the host.</summary>
     void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
-    /// <summary>Sets a key's value from two parts. The engine joins them without a further copy.</summary>
+    /// <summary>
+    /// Sets a key's value to the concatenation of two spans. The engine concatenates them without an intermediate copy.
+    /// </summary>
     void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail) => Put(key, [.. head, .. tail]);
 
     /// <summary>Deletes a key, which need not exist.</summary>
@@ -182,7 +198,7 @@ public interface IStoreWriter : IStoreReader
     /// <summary>Deletes all keys in [lower, upper) with a single range tombstone.</summary>
     /// <param name="lower">The inclusive bound. Empty means unbounded.</param>
     /// <param name="upper">
-    /// The exclusive bound, which must not be empty. Nothing is deleted unless it is greater than
+    /// The exclusive bound, which must not be empty. Nothing is deleted unless this bound is greater than
     /// <paramref name="lower"/>.
     /// </param>
     void DeleteRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper);

@@ -2,8 +2,8 @@ namespace Quorate.Core;
 
 /// <summary>
 /// Recognizes the exceptions that a malformed record can cause. A state machine trusts its store and does not validate
-/// records, so a bad one fails like a bug. Code that passes untrusted records to a machine, such as those of a backup,
-/// uses this class to report bad input instead.
+/// records, so a malformed record causes the same exceptions as a bug. Code that passes untrusted records to a machine,
+/// such as the records of a backup, uses this class to report such exceptions as invalid input.
 /// </summary>
 public static class MalformedRecord
 {

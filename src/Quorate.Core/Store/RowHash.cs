@@ -4,21 +4,23 @@ using System.IO.Hashing;
 namespace Quorate.Core;
 
 /// <summary>
-/// The hashes by which incremental backups detect unchanged rows. SST files and backups store them, so the algorithms
-/// must not change.
+/// The hashes by which incremental backups detect unchanged rows. SST files and backups store these hashes, so the
+/// algorithms must not change.
 /// </summary>
 public static class RowHash
 {
-    /// <summary>The length of a fingerprint.</summary>
+    /// <summary>The length of a row's fingerprint, in bytes.</summary>
     public const int Bytes = 16;
 
     /// <summary>Hashes a value.</summary>
     public static ulong OfValue(ReadOnlySpan<byte> value) => XxHash3.HashToUInt64(value);
 
-    /// <summary>Returns the fingerprint of a row: its length in the high 32 bits, and a hash in the others.</summary>
+    /// <summary>
+    /// Returns the fingerprint of a row: the row's length in the high 32 bits, and a hash in the low 96 bits.
+    /// </summary>
     public static UInt128 Of(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Of(key, value.Length, OfValue(value));
 
-    /// <summary>Returns the same fingerprint from the value's length and hash.</summary>
+    /// <summary>Returns the fingerprint of a row, given its key and the length and hash of its value.</summary>
     public static UInt128 Of(ReadOnlySpan<byte> key, int valueLength, ulong valueHash)
     {
         Span<byte> combined = stackalloc byte[Bytes + sizeof(ulong)];
@@ -27,7 +29,7 @@ public static class RowHash
         return (XxHash128.HashToUInt128(combined) >> 32) | ((UInt128)(key.Length + valueLength) << 96);
     }
 
-    /// <summary>The length of the key and the value of a row.</summary>
+    /// <summary>Returns the combined length of a row's key and value, from the row's fingerprint.</summary>
     public static long LengthOf(UInt128 fingerprint) => (long)(fingerprint >> 96);
 
     /// <summary>Hashes the fingerprints of consecutive rows, or other bytes.</summary>

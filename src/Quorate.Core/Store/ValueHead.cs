@@ -15,8 +15,9 @@ public readonly ref struct ValueHead(ReadOnlySpan<byte> bytes, int length)
     }
 
     /// <summary>
-    /// The prefix, which has at least the length that <see cref="IStateMachine.HeadLength"/> returned. It may be longer
-    /// on some replicas than on others, so results must not depend on its length.
+    /// The prefix. For a value in a value file, the prefix has at least the length that
+    /// <see cref="IStateMachine.HeadLength"/> returned. The prefix may be longer on some replicas than on others, so
+    /// results must not depend on its length.
     /// </summary>
     public ReadOnlySpan<byte> Bytes { get; } = bytes;
 

@@ -11,7 +11,7 @@ public delegate void RandomBytes(Span<byte> buffer);
 
 /// <summary>
 /// The data encryption keys of one data directory, which the operator's master key wraps. Each file key is derived from
-/// a data key, a random salt, and a role: a label that separates the uses of keys. Thread-safe.
+/// a data key, a random salt, and a role, which is a label that separates keys for different purposes. Thread-safe.
 /// </summary>
 public sealed class DataKeys
 {
@@ -19,8 +19,8 @@ public sealed class DataKeys
     internal const int KeyBytes = 32;
 
     /// <summary>
-    /// The length of a key reference, which a file stores so that its key can be derived again: the index of the data
-    /// key, and the salt.
+    /// The length of a key reference, which consists of the index of the data key and the salt. A file stores the
+    /// reference so that the file key can be derived again.
     /// </summary>
     internal const int ReferenceBytes = sizeof(uint) + 32;
 
@@ -28,7 +28,9 @@ public sealed class DataKeys
 
     internal DataKeys(ImmutableArray<byte[]> all, RandomBytes random) => (All, Random) = (all, random);
 
-    /// <summary>The master key that a rotation has just replaced; null if there was no rotation.</summary>
+    /// <summary>
+    /// The id of the master key that a key rotation has just replaced, or null if there was no rotation.
+    /// </summary>
     public ulong? ReplacedMaster { get; internal init; }
 
     /// <summary>
@@ -37,7 +39,7 @@ public sealed class DataKeys
     /// </summary>
     public bool IsThrowaway { get; internal init; }
 
-    /// <summary>The data keys, oldest first. New files use the last one.</summary>
+    /// <summary>The data keys, oldest first. New files use the last key.</summary>
     internal ImmutableArray<byte[]> All { get; }
 
     /// <summary>The source of salts and nonces.</summary>
@@ -55,7 +57,9 @@ public sealed class DataKeys
         return Find(reference, role)!;
     }
 
-    /// <summary>Derives the file key for a stored reference. Returns null if its data key is unknown.</summary>
+    /// <summary>
+    /// Derives the file key for a stored reference. Returns null if the reference names an unknown data key.
+    /// </summary>
     internal FileKey? Find(ReadOnlySpan<byte> reference, string role)
     {
         uint keyIndex = BinaryPrimitives.ReadUInt32LittleEndian(reference);
@@ -64,7 +68,7 @@ public sealed class DataKeys
 
     /// <summary>
     /// Like <see cref="Find"/>, but caches recent keys, because an S3 download reopens the object's file for each range
-    /// that it reads. All callers must pass the same role, and need not dispose of the key.
+    /// that it reads. All callers must pass the same role. Callers need not dispose of the returned key.
     /// </summary>
     internal FileKey? FindCached(ReadOnlySpan<byte> reference, string role)
     {
@@ -75,7 +79,7 @@ public sealed class DataKeys
         return key;
     }
 
-    /// <summary>Derives a key with HKDF. The reference is the salt.</summary>
+    /// <summary>Derives a key with HKDF, using the whole key reference as the HKDF salt.</summary>
     internal static FileKey Derive(ReadOnlySpan<byte> parent, ReadOnlySpan<byte> reference, string role)
     {
         byte[] secret = new byte[KeyBytes];

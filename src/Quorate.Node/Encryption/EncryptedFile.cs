@@ -5,19 +5,20 @@ using Quorate.Core;
 namespace Quorate.Node.Encryption;
 
 /// <summary>
-/// A file that is written once, in order, and encrypted in pages (DESIGN.md). A 4 KiB header identifies its key. Each
-/// page stores an AES-GCM nonce and tag before its ciphertext, and its number is the associated data. Any number of
-/// threads may read it.
+/// A file that is written once, sequentially, and encrypted in pages (see DESIGN.md). A 4 KiB header identifies the
+/// file's key. Each page stores an AES-GCM nonce and tag before its ciphertext, and the page number is the associated
+/// data. Several threads may read the file concurrently.
 /// </summary>
 /// <remarks>
-/// A read that meets a damaged page throws <see cref="CorruptFileException"/> with the offset of that page's plaintext.
-/// The buffer then has the bytes before that offset.
+/// A read that reaches a corrupt page throws <see cref="CorruptFileException"/> with the plaintext offset of that page.
+/// The buffer then contains the bytes before that offset.
 /// </remarks>
-/// <param name="file">The stored file.</param>
+/// <param name="file">The underlying file, which contains the ciphertext.</param>
 /// <param name="keys">The directory's keys.</param>
 /// <param name="mode">How the file was opened.</param>
 /// <param name="hasLargePages">
-/// True if a new file gets pages of 16 KiB instead of 4 KiB. An existing file's header overrides it at the first read.
+/// True if a new file gets pages of 16 KiB instead of 4 KiB. For an existing file, the first read replaces this value
+/// with the value in the header.
 /// </param>
 internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bool hasLargePages) : IFile
 {
@@ -29,7 +30,7 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
 
     private bool _hasLargePages = hasLargePages;
     private FileKey? _key;
-    private byte[]? _lastPage; // The writer's plaintext of the page that is not full yet.
+    private byte[]? _lastPage; // The plaintext of the last, partial page. Only a writer has this buffer.
     private long _writtenBytes;
     private bool _isSynced;
 
@@ -47,7 +48,7 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
 
     public int Read(long offset, Span<byte> buffer)
     {
-        // Reading the first page also checks the header again, so that a scrub finds damage in it.
+        // Reading the first page also verifies the header again, so that a scrub detects a corrupt header.
         FileKey? key = offset < PlainPageBytes ? ReadHeader() : Volatile.Read(ref _key) ?? ReadHeader();
         if (key is null) { return 0; }
         int total = 0;
@@ -90,7 +91,8 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
 
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {
-        // An append writes the last page again, and a power cut could then tear bytes that were durable.
+        // An append rewrites the last page. After a sync, a power failure during that rewrite could corrupt bytes that
+        // were already durable.
         Invariant.Holds(!_isSynced, $"{Path} is written after its sync");
         _lastPage ??= BeginWriting(offset);
         Invariant.Holds(offset == _writtenBytes, $"{Path} has {_writtenBytes} bytes and is written at {offset}");
@@ -144,7 +146,8 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
         BinaryPrimitives.WriteUInt32LittleEndian(page[ChecksumOffset..], Crc32C.Compute(page[..ChecksumOffset]));
     }
 
-    // Returns false at a page with a wrong tag. `count` is the number of bytes read before that page or the file's end.
+    // Returns false if a page fails authentication. `count` is the number of bytes read before that page or before the
+    // end of the file.
     private bool TryReadPages(FileKey key, long offset, Span<byte> buffer, out int count)
     {
         long page = offset / PlainPageBytes;
@@ -200,7 +203,7 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
     }
 
     // Returns the plaintext of the last, partial page. The file may already have data, because the receiver of a
-    // snapshot reopens it for each piece.
+    // snapshot reopens the file for each snapshot chunk.
     private byte[] BeginWriting(long offset)
     {
         byte[] lastPage = new byte[PlainPageBytes];
@@ -219,7 +222,7 @@ internal sealed class EncryptedFile(IFile file, DataKeys keys, OpenMode mode, bo
         return lastPage;
     }
 
-    // Every page gets a new nonce, also the last page when it is written again.
+    // Every page gets a new nonce, including the last page each time it is rewritten.
     private void Append(ReadOnlySpan<byte> bytes, Span<byte> lastPage, Span<byte> stored)
     {
         long page = _writtenBytes / PlainPageBytes;

@@ -3,10 +3,10 @@ using System.Security.Cryptography;
 namespace Quorate.Node.Encryption;
 
 /// <summary>
-/// An AES-256-GCM key. Its output is the nonce, the tag and the ciphertext. The <c>context</c> parameters are GCM's
-/// associated data. Thread-safe.
+/// An AES-256-GCM key. An encrypted message consists of the nonce, the tag and the ciphertext. The <c>context</c>
+/// parameters are GCM's associated data. Thread-safe.
 /// </summary>
-/// <param name="reference">What a file stores so that the key can be derived again.</param>
+/// <param name="reference">The key reference, which a file stores so that the key can be derived again.</param>
 /// <param name="secret">The key.</param>
 internal sealed class FileKey(byte[] reference, byte[] secret) : IDisposable
 {
@@ -16,11 +16,14 @@ internal sealed class FileKey(byte[] reference, byte[] secret) : IDisposable
     private const int TagBytes = 16;
 
     private readonly Lock _gate = new();
-    private readonly Stack<AesGcm> _ciphers = []; // An AesGcm serves one thread at a time.
+    private readonly Stack<AesGcm> _ciphers = []; // A pool of idle ciphers, because AesGcm is not thread-safe.
 
     public ReadOnlySpan<byte> Reference => reference;
 
-    /// <summary>Fills <paramref name="stored"/>, which is <see cref="Overhead"/> bytes longer than the text.</summary>
+    /// <summary>
+    /// Encrypts the plaintext into <paramref name="stored"/>, which must be <see cref="Overhead"/> bytes longer than
+    /// the plaintext.
+    /// </summary>
     public void Encrypt(
         ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> plain, ReadOnlySpan<byte> context, Span<byte> stored)
     {
@@ -30,7 +33,10 @@ internal sealed class FileKey(byte[] reference, byte[] secret) : IDisposable
         Return(aes);
     }
 
-    /// <summary>Returns false for a wrong tag. The plaintext may be decrypted in place.</summary>
+    /// <summary>
+    /// Decrypts a message, and returns false if authentication fails. <paramref name="plain"/> may be the same memory
+    /// as the ciphertext.
+    /// </summary>
     public bool TryDecrypt(ReadOnlySpan<byte> stored, ReadOnlySpan<byte> context, Span<byte> plain)
     {
         AesGcm aes = Rent();

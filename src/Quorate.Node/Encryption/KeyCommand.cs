@@ -7,21 +7,22 @@ using Quorate.Node.Files;
 namespace Quorate.Node.Encryption;
 
 /// <summary>
-/// Runs the operator's program that prints encryption keys. It runs without a shell, and with limits on its time and
-/// output.
+/// Runs the operator's program that prints encryption keys. The program runs without a shell, and with limits on its
+/// running time and output size.
 /// </summary>
 internal static class KeyCommand
 {
     private const int MaxStderrLength = 1000;
     private const int MaxAttempts = 4;
 
-    // The attempts must take longer than 2 s, because systemd gives up after five starts within 10 s.
+    // All attempts together must take longer than 2 s. Otherwise the server would exit so quickly that it reaches
+    // systemd's limit of five starts within 10 s, after which systemd stops restarting it.
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     // How long output is read after the program has exited. A background child process may keep the pipes open.
     private static readonly TimeSpan OutputAfterExit = TimeSpan.FromSeconds(2);
 
-    /// <summary>Loads keys, and retries a few times after a transient failure.</summary>
+    /// <summary>Loads keys, and makes up to four attempts if the failures are transient.</summary>
     /// <exception cref="MasterKeyException">The last attempt failed, or the settings are wrong.</exception>
     public static async Task<T> RetryAsync<T>(Func<T> load, CancellationToken stop)
     {
@@ -46,7 +47,9 @@ internal static class KeyCommand
     public static byte[] Run(string flag, string command, TimeSpan timeout) =>
         Task.Run(() => RunAsync(flag, Split(flag, command), timeout, CancellationToken.None)).GetAwaiter().GetResult();
 
-    /// <summary>The same as <see cref="Run"/> for a program and its arguments, without blocking.</summary>
+    /// <summary>
+    /// The asynchronous form of <see cref="Run"/>, which takes the program and its arguments as a list.
+    /// </summary>
     public static async Task<byte[]> RunAsync(
         string flag, List<string> words, TimeSpan timeout, CancellationToken cancellation)
     {
@@ -107,7 +110,8 @@ internal static class KeyCommand
 
         if (quote != '\0') { throw new MasterKeyException($"{flag} has a quote that is not closed."); }
 
-        // Messages show the first word, and the value of a variable may be a token.
+        // Reject an environment assignment as the first word. Error messages show the first word, and the assigned
+        // value may be a secret token.
         if (words is [var first, ..] && first.Split('/', '\\')[0].Contains('=', StringComparison.Ordinal))
         {
             throw new MasterKeyException(
@@ -159,7 +163,8 @@ internal static class KeyCommand
         return length;
     }
 
-    // Returns the start of standard error as one line. The rest is discarded, so that a full pipe blocks nothing.
+    // Returns the beginning of standard error as one line. The rest is read and discarded, so that the program does not
+    // block on a full pipe.
     private static async Task<string> ReadStderrAsync(Stream errors, Task ended, CancellationToken cancellation)
     {
         byte[] buffer = new byte[MasterKeys.MaxBytes];

@@ -8,9 +8,9 @@ using Quorate.Replication;
 namespace Quorate.Node.Encryption;
 
 /// <summary>
-/// The file "keys" of an encrypted data directory. Its lines are the format, the id of the master key, and the data
-/// keys, wrapped by that master key. A development server generates a throwaway master key instead, and stores it in
-/// plaintext as a fourth line.
+/// The file "keys" of an encrypted data directory. The file has three lines: the format version, the id of the master
+/// key, and the data keys, wrapped by that master key. A development server generates a throwaway master key instead of
+/// using an operator's key, and stores the generated key in plaintext as a fourth line.
 /// </summary>
 public static class KeysFile
 {
@@ -21,9 +21,11 @@ public static class KeysFile
     private const string Format = "quorate-keys 1";
     private const string Role = "quorate data keys";
 
-    /// <summary>Reads the data keys, and changes nothing. Returns null if the directory is not encrypted.</summary>
+    /// <summary>
+    /// Reads the data keys without modifying the directory. Returns null if the directory is not encrypted.
+    /// </summary>
     /// <exception cref="WrongDataDirectoryException">
-    /// The master key is wrong or missing, or the file does not belong to this data.
+    /// The master key is wrong or missing, or the keys file does not belong to the data in the directory.
     /// </exception>
     /// <exception cref="CorruptFileException">The file is damaged or missing.</exception>
     public static DataKeys? Read(IFileSystem directory, MasterKeys? masters) =>
@@ -49,7 +51,9 @@ public static class KeysFile
         };
     }
 
-    /// <summary>The same as <see cref="Read"/>, but it also refuses a key for data that is not encrypted.</summary>
+    /// <summary>
+    /// Like <see cref="Read"/>, but also throws if a master key is given for existing data that is not encrypted.
+    /// </summary>
     /// <exception cref="WrongDataDirectoryException">A server must not start with these keys.</exception>
     /// <exception cref="CorruptFileException">The file is damaged or missing.</exception>
     public static DataKeys? Check(IFileSystem directory, MasterKeys? masters)
@@ -64,18 +68,24 @@ public static class KeysFile
     }
 
     /// <summary>
-    /// Prepares a directory for writing. It creates the file in a new directory, and rotates the keys if the first
-    /// master key has changed. The caller holds the directory's lock.
+    /// Prepares a directory for writing. Creates the keys file in a new directory, and rotates the keys if the first of
+    /// the given master keys has changed. The caller must hold the directory's lock.
     /// </summary>
     /// <param name="directory">The data directory.</param>
-    /// <param name="masters">Null if the directory is not to be encrypted. The result is then null too.</param>
-    /// <param name="random">The source of keys, salts and nonces. Only the simulator replaces it.</param>
+    /// <param name="masters">
+    /// The master keys, or null if the operator gave none. The result is then null too, unless the directory has a
+    /// throwaway key.
+    /// </param>
+    /// <param name="random">
+    /// The source of keys, salts and nonces, or null for the system's secure generator. The simulator passes a
+    /// deterministic source.
+    /// </param>
     /// <exception cref="WrongDataDirectoryException">
     /// The keys do not match the directory. Nothing was changed.
     /// </exception>
     /// <exception cref="CorruptFileException">The file is damaged or missing. Nothing was changed.</exception>
     /// <exception cref="DiskException">
-    /// A disk operation failed. The file is then the old one or the new one.
+    /// A disk operation failed. The keys file then has either its old or its new contents.
     /// </exception>
     public static DataKeys? Open(IFileSystem directory, MasterKeys? masters, RandomBytes? random = null)
     {
@@ -84,8 +94,8 @@ public static class KeysFile
         random ??= RandomNumberGenerator.Fill;
         if (existing is null)
         {
-            // An interrupted first start may have left the file. Reading it throws if it has another format, so that a
-            // file of another program is not replaced.
+            // An interrupted first start may have left a keys file behind. Reading the file throws if it has an unknown
+            // format, which prevents overwriting a file of another program.
             if (directory.Exists(Name)) { ChecksummedTextFile.Read(directory, Name); }
             return new(AddKey(directory, masters.Current, [], random), random);
         }
@@ -96,13 +106,13 @@ public static class KeysFile
             return new(AddKey(directory, masters.Current, keys, random), random) { ReplacedMaster = master };
         }
 
-        // An earlier process may have ended after it renamed the file, and before the new name was durable.
+        // An earlier process may have exited after it renamed the keys file, but before the rename was durable.
         directory.SyncDirectory("");
         NewestKeyFile.Update(directory, keys);
         return new(keys, random);
     }
 
-    // The file is durable before anything is encrypted with the added key.
+    // Adds a data key. The keys file is made durable before any data is encrypted with the new key.
     private static ImmutableArray<byte[]> AddKey(
         IFileSystem directory, MasterKey master, ImmutableArray<byte[]> oldKeys, RandomBytes random,
         params string[] extraLines)

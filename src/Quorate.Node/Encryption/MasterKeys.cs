@@ -23,7 +23,9 @@ public sealed class MasterKey
         Id = BinaryPrimitives.ReadUInt64BigEndian(HMACSHA256.HashData(bytes, "quorate key id"u8));
     }
 
-    /// <summary>Identifies the key and reveals nothing about it. Files store it, so it must never change.</summary>
+    /// <summary>
+    /// Identifies the key without revealing it. Files store the id, so its derivation must never change.
+    /// </summary>
     public ulong Id { get; }
 
     /// <summary>The secret.</summary>
@@ -36,22 +38,22 @@ public sealed class MasterKey
     public override string ToString() => Format(Id);
 }
 
-/// <summary>The keys cannot be read. The message names the flag and contains no key.</summary>
+/// <summary>The master keys cannot be read. The message names the flag and contains no key material.</summary>
 public sealed partial class MasterKeyException : IOException
 {
-    /// <summary>Creates the exception, and removes from the message whatever looks like a key.</summary>
+    /// <summary>Creates the exception, and redacts any text in the message that looks like a key.</summary>
     public MasterKeyException(string message)
         : base(RedactKeys(message))
     {
     }
 
-    /// <summary>True if a key command has failed, which may succeed later with the same settings.</summary>
+    /// <summary>True if a key command has failed, and a retry with the same settings may succeed.</summary>
     internal bool IsTransient { get; private init; }
 
     /// <summary>Creates an exception for which <see cref="IsTransient"/> is true.</summary>
     internal static MasterKeyException Transient(string message) => new(message) { IsTransient = true };
 
-    /// <summary>Removes from a text whatever looks like a key.</summary>
+    /// <summary>Redacts any text that looks like a key.</summary>
     internal static string RedactKeys(string text) => KeyPattern().Replace(text, "(key not shown)");
 
     // An operator may pass a key in place of a path, and a failing program may print one.
@@ -60,8 +62,8 @@ public sealed partial class MasterKeyException : IOException
 }
 
 /// <summary>
-/// The keys of a key file or key command: base64, one on each line. The first key encrypts, and all of them decrypt.
-/// Empty lines and lines that begin with <c>#</c> are ignored.
+/// The master keys from a key file or key command, in base64, one key per line. The first key is used for encryption,
+/// and all keys can be used for decryption. Empty lines and lines that begin with <c>#</c> are ignored.
 /// </summary>
 public sealed class MasterKeys
 {
@@ -74,17 +76,19 @@ public sealed class MasterKeys
 
     private MasterKeys(ImmutableArray<MasterKey> all) => All = all;
 
-    /// <summary>All keys in the order of their lines. There is at least one.</summary>
+    /// <summary>All keys in the order of their lines. There is at least one key.</summary>
     public ImmutableArray<MasterKey> All { get; }
 
-    /// <summary>The key that encrypts.</summary>
+    /// <summary>The key that is used for encryption.</summary>
     public MasterKey Current => All[0];
 
     /// <summary>Reads the keys from a file or from a command. Returns null if neither is given.</summary>
     /// <param name="flag">The common prefix of the two flags, such as <c>--backup-key</c>, for messages.</param>
     /// <param name="file">The value of the flag that ends in <c>-file</c>.</param>
     /// <param name="command">The value of the flag that ends in <c>-command</c>.</param>
-    /// <exception cref="MasterKeyException">Both are given, or the source yields no valid keys.</exception>
+    /// <exception cref="MasterKeyException">
+    /// Both a file and a command are given, or the source yields no valid keys.
+    /// </exception>
     public static MasterKeys? Load(string flag, string? file, string? command)
     {
         if (file is null && command is null) { return null; }
@@ -106,7 +110,7 @@ public sealed class MasterKeys
         }
         catch (MasterKeyException e) when (command is not null)
         {
-            // The command may have failed despite exit code 0, as a shell pipeline does.
+            // The command may have failed despite exit code 0, for example in an early stage of a shell pipeline.
             throw MasterKeyException.Transient(e.Message);
         }
         finally

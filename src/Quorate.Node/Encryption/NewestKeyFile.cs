@@ -5,17 +5,19 @@ using Quorate.Replication;
 namespace Quorate.Node.Encryption;
 
 /// <summary>
-/// The file "newest-key", with the id of the newest data key that may have encrypted anything. It detects an outdated
-/// or foreign file "keys", which would make intact data look damaged.
+/// The file "newest-key", which contains the id of the newest data key that may have encrypted any data. It is used to
+/// detect that the file "keys" is outdated or belongs to another directory, which would otherwise make intact data look
+/// corrupt.
 /// </summary>
 internal static class NewestKeyFile
 {
     public const string Name = "newest-key";
 
     /// <summary>
-    /// Checks that these keys include the newest one. The check passes if the file is missing or damaged.
+    /// Checks that the given keys include the newest data key. The check passes if the file "newest-key" is missing or
+    /// corrupt.
     /// </summary>
-    /// <exception cref="WrongDataDirectoryException">The newest key is not among them.</exception>
+    /// <exception cref="WrongDataDirectoryException">The newest data key is not among the given keys.</exception>
     public static void Check(IFileSystem directory, ImmutableArray<byte[]> keys)
     {
         if (Read(directory) is not { } id || keys.Any(key => IdOf(key) == id)) { return; }
@@ -25,7 +27,7 @@ internal static class NewestKeyFile
             + "last key rotation");
     }
 
-    /// <summary>Records the last of these keys, which must already be durable.</summary>
+    /// <summary>Records the last of the given keys as the newest key. The keys must already be durable.</summary>
     public static void Update(IFileSystem directory, ImmutableArray<byte[]> keys)
     {
         string id = IdOf(keys[^1]);

@@ -4,7 +4,7 @@ namespace Quorate.Node.Encryption;
 
 /// <summary>
 /// Encrypts the records of the write-ahead log or of a manifest with AES-GCM. A stored record consists of a key
-/// reference (from which its key is derived again), the nonce, the tag and the ciphertext.
+/// reference (from which the record's key can be derived), the nonce, the tag and the ciphertext.
 /// </summary>
 internal sealed class RecordCipher(DataKeys keys, RecordFile file) : IRecordCipher
 {

@@ -6,7 +6,9 @@ using Quorate.Core;
 
 namespace Quorate.Node.Files;
 
-/// <summary>Another process, or another node in this one, uses the data directory. Nothing in it was touched.</summary>
+/// <summary>
+/// Another process, or another node in this process, is using the data directory. The directory was not modified.
+/// </summary>
 public sealed class DataDirectoryInUseException : IOException
 {
     /// <summary>Creates the exception.</summary>
@@ -22,8 +24,8 @@ public sealed class DataDirectoryInUseException : IOException
 public sealed class DataDirectoryLock : IDisposable
 {
     /// <summary>
-    /// The name of the lock file. It is never deleted, because two processes could then lock two different files with
-    /// this name.
+    /// The name of the lock file. The file is never deleted, because two processes could otherwise lock two different
+    /// files with this name.
     /// </summary>
     public const string FileName = "LOCK";
 
@@ -76,7 +78,10 @@ public sealed class DataDirectoryLock : IDisposable
         }
     }
 
-    /// <summary>Keeps servers out of a directory without writing to it, so it works on read-only media too.</summary>
+    /// <summary>
+    /// Takes a shared lock, which prevents servers from opening the directory. The method does not write to the
+    /// directory, so it also works on read-only media.
+    /// </summary>
     /// <param name="root">The data directory.</param>
     /// <returns>Null if the directory has no lock file, as in a copy that no server has opened.</returns>
     /// <exception cref="DataDirectoryInUseException">A server has the lock.</exception>
@@ -108,8 +113,8 @@ public sealed class DataDirectoryLock : IDisposable
     /// <summary>Releases the lock.</summary>
     public void Dispose() => _file.Dispose();
 
-    // On Windows, the sharing mode is the lock. No other process can open this file for writing until it is closed,
-    // which also happens in a crash.
+    // On Windows, the file's sharing mode serves as the lock. No other process can open the file for writing until the
+    // handle is closed. Windows also closes the handle if the process crashes.
     private static SafeFileHandle OpenExclusive(string root, string path)
     {
         SafeFileHandle? file = null;

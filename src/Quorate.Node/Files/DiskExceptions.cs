@@ -21,8 +21,8 @@ internal static class DiskExceptions
 
     public static DiskException FromErrno(int errno, string operation, string path) => Create(FaultOf(errno), errno, operation, path);
 
-    // EPERM: the file system has no hard links, or the kernel allows them to the file's owner only
-    // (fs.protected_hardlinks).
+    // For link(2), EPERM means that the file system does not support hard links, or that the kernel allows only the
+    // file's owner to create them (fs.protected_hardlinks).
     public static DiskException FromLinkError(int errno, string path) => Create(
         errno == Platform.Numbers.NotSupported || errno is Libc.CrossDevice or Libc.NotPermitted or Libc.TooManyLinks
             or WindowsErrors.OtherDevice or WindowsErrors.InvalidFunction or WindowsErrors.TooManyLinks or WindowsErrors.NotSupported ? DiskFault.CannotLink : FaultOf(errno),
@@ -46,8 +46,8 @@ internal static class DiskExceptions
             ? $"{Marshal.GetPInvokeErrorMessage(WindowsErrors.Win32CodeOf(errno)).TrimEnd('.')} (error {WindowsErrors.Win32CodeOf(errno)})"
             : $"{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})");
 
-    // True for the exceptions that .NET throws when a file operation fails, unless they are already
-    // converted. Any other exception passes through.
+    // True for the exceptions that .NET throws when a file operation fails. False for a DiskException, which is already
+    // converted, and for all other exceptions.
     public static bool IsDiskError(Exception failure) =>
         failure is IOException or UnauthorizedAccessException && failure is not DiskException;
 }

@@ -11,7 +11,7 @@ namespace Quorate.Node.Files;
 internal sealed class FileHandleCache(long maxOpen, Func<string, SafeFileHandle> open)
 {
     private readonly Lock _gate = new();
-    // The open files that may be closed. The first is the next candidate.
+    // The open files that may be closed. The first file is the next candidate for eviction.
     private readonly LinkedList<ReadOnlyFile> _evictionList = [];
     private readonly SortedSet<(string Path, long Number, ReadOnlyFile? File)> _files = new(Comparer<(string Path, long Number, ReadOnlyFile? File)>.Create(
         static (a, b) => string.CompareOrdinal(a.Path, b.Path) is var order and not 0 ? order : a.Number.CompareTo(b.Number)));
@@ -29,13 +29,15 @@ internal sealed class FileHandleCache(long maxOpen, Func<string, SafeFileHandle>
         }
     }
 
-    // Returns a handle for a reader that found the file closed, and reopens the file if it still is.
+    // Returns a handle for a reader that found the file closed. Reopens the file unless another thread has already
+    // reopened it.
     public SafeFileHandle Reopen(ReadOnlyFile file)
     {
         lock (_gate)
         {
             SafeFileHandle handle = EnsureOpen(file);
-            // A file that was pinned while the reader waited for the lock stays out of the list, and so stays open.
+            // A file that was pinned while the reader waited for the lock is not added to the eviction list, and so
+            // stays open.
             if (file.ListNode.List is null && _files.Contains((file.Path, file.Number, file)))
             {
                 AddToEvictionList(file);
@@ -55,8 +57,8 @@ internal sealed class FileHandleCache(long maxOpen, Func<string, SafeFileHandle>
         }
     }
 
-    // Pins the file at a path, or all files below a directory, so that they stay open until they are disposed of. This
-    // must precede any deletion or rename that affects the path.
+    // Pins the file at a path, or all files below a directory, so that they stay open until they are disposed of. Call
+    // this method before any deletion or rename that affects the path.
     public void Pin(string path)
     {
         lock (_gate)
@@ -75,7 +77,7 @@ internal sealed class FileHandleCache(long maxOpen, Func<string, SafeFileHandle>
         }
     }
 
-    // Closes one file, because the process is out of descriptors. Returns false if none can be closed.
+    // Closes one file, because the process is out of descriptors. Returns false if no file can be closed.
     public bool TryFreeDescriptor()
     {
         lock (_gate) { return TryEvictOne(); }

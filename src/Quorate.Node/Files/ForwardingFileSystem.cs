@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Node.Files;
 
-/// <summary>Passes calls on to another file system, except those that a subclass overrides.</summary>
+/// <summary>Forwards calls to another file system, except the calls that a subclass overrides.</summary>
 internal abstract class ForwardingFileSystem(IFileSystem files) : IFileSystem
 {
     public virtual bool BenefitsFromPrefetch => files.BenefitsFromPrefetch;
@@ -30,8 +30,8 @@ internal abstract class ForwardingFileSystem(IFileSystem files) : IFileSystem
     public virtual void SyncDirectory(string directory) => files.SyncDirectory(directory);
 
     /// <summary>
-    /// Passes calls on to another file. It does not forward <see cref="IFile.TryAllocate"/>, so no space is
-    /// preallocated past a subclass's <see cref="Write"/>.
+    /// Forwards calls to another file. <see cref="IFile.TryAllocate"/> is not forwarded, so preallocation cannot bypass
+    /// a subclass's override of <see cref="Write"/>.
     /// </summary>
     protected abstract class ForwardingFile(IFile file) : IFile
     {

@@ -3,9 +3,9 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// A file system that refuses writes while the disk is nearly full. It is for volumes, the shards that store large S3
-/// objects as files. Those files bypass the Raft log and its admission control, and must not use up the space that is
-/// reserved for the log.
+/// A file system that rejects writes while the disk is nearly full. It is used by volumes, which are the shards that
+/// store large S3 objects as files. Those files bypass the Raft log and its admission control, and must not consume the
+/// space that is reserved for the log.
 /// </summary>
 /// <param name="files">The data directory.</param>
 /// <param name="hasRoomFor">Returns true if there is room for a write of the given size.</param>

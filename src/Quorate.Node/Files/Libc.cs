@@ -6,9 +6,10 @@ using Quorate.Core;
 
 namespace Quorate.Node.Files;
 
-// The libc calls that .NET lacks, or whose errors it swallows: on .NET 10.0.12 for Linux, FlushToDisk and
-// Flush(true) return normally when fsync fails, because the native shim compares before it assigns. The error numbers
-// here are the same on Linux and macOS. Platform.Numbers has those that differ.
+// The libc calls that .NET does not expose, or whose errors .NET ignores. On .NET 10.0.12 for Linux, FlushToDisk and
+// Flush(true) return normally when fsync fails, because the native shim stores the result of a comparison instead of
+// the return value of fsync. The error numbers in this class are the same on Linux and macOS. Platform.Numbers has the
+// numbers that differ.
 internal static partial class Libc
 {
     public const int NotPermitted = 1;
@@ -45,7 +46,8 @@ internal static partial class Libc
 
     private const int OwnerOnly = 0x180; // 0600.
 
-    // O_DIRECTORY differs between processors and is not needed to open a directory for reading.
+    // O_DIRECTORY is omitted: its value differs between CPU architectures, and it is not needed to open a directory for
+    // reading.
     public static SafeFileHandle OpenDirectory(string path) => Open(path, Platform.Numbers.CloseOnExec);
 
     public static SafeFileHandle OpenToRead(string path) => Open(path, Platform.Numbers.CloseOnExec);
@@ -56,20 +58,21 @@ internal static partial class Libc
         if (!file.IsInvalid || Marshal.GetLastPInvokeError() != NoEntry) { return file; }
         file.Dispose();
 
-        // The mode of open is a variadic argument, which .NET cannot pass on Apple's Arm processors.
+        // Use creat, because open takes the mode as a variadic argument, which .NET cannot pass on Apple silicon.
         file = Create(path, OwnerOnly);
         if (file.IsInvalid) { return file; }
         file.Dispose();
         return Open(path, Platform.Numbers.CloseOnExec | ReadWrite);
     }
 
-    /// <summary>Flushes a file or a directory. Returns 0, or -1 and sets the last error.</summary>
+    /// <summary>Syncs a file or a directory. Returns 0 on success. Otherwise returns -1 and sets errno.</summary>
     public static int Flush(SafeFileHandle file, SyncMode mode)
     {
         if (!Platform.HasFullSync || mode != SyncMode.Durable) { return Sync(file); }
         while (Control(file, Platform.Numbers.FullSync) != 0)
         {
-            // Only a file system without F_FULLFSYNC gets fsync. After an I/O error, fsync could report success.
+            // Fall back to fsync only if the file system does not support F_FULLFSYNC. After an I/O error, fsync could
+            // falsely report success.
             int errno = Marshal.GetLastPInvokeError();
             if (errno is InvalidArgument or InappropriateIoctl || errno == Platform.Numbers.NotSupported)
             {
@@ -85,7 +88,7 @@ internal static partial class Libc
     /// <summary>The number of files that this process may have open; -1 if it is unknown or unlimited.</summary>
     public static unsafe long OpenFilesLimit()
     {
-        nuint* limits = stackalloc nuint[4]; // A struct rlimit, with room to spare. The soft limit comes first.
+        nuint* limits = stackalloc nuint[4]; // An oversized buffer for struct rlimit. The soft limit comes first.
         bool isKnown = GetLimit(Platform.Numbers.OpenFilesLimit, limits) == 0 && limits[0] <= int.MaxValue;
         return isKnown ? (long)limits[0] : -1;
     }
@@ -102,7 +105,8 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial SafeFileHandle Open(string path, int flags);
 
-    // This is not posix_fadvise64, which musl does not export to dlsym. On 64-bit systems the two are the same.
+    // Imports posix_fadvise rather than posix_fadvise64, which musl does not export to dlsym. On 64-bit systems the two
+    // functions are the same.
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(SafeFileHandle file, long offset, long length, int advice);
 
@@ -116,8 +120,8 @@ internal static partial class Libc
     public static partial int Allocate(SafeFileHandle file, int mode, long offset, long length);
 
     /// <summary>
-    /// Makes glibc's malloc return large blocks to the system at once, and give new threads no arenas of their own. By
-    /// default, each arena stays at its peak size.
+    /// Configures glibc's malloc to return large blocks to the operating system immediately, and not to create arenas
+    /// for new threads. By default, each arena stays at its peak size.
     /// </summary>
     public static unsafe void KeepHeapSmall()
     {
@@ -130,8 +134,8 @@ internal static partial class Libc
     }
 
     /// <summary>
-    /// Returns malloc's free memory to the system, also from the middle of its heaps. Only glibc has and needs this
-    /// call.
+    /// Returns malloc's free memory to the operating system, including free pages in the middle of a heap. Only glibc
+    /// provides and needs this call.
     /// </summary>
     public static unsafe void TrimHeap()
     {
@@ -146,12 +150,15 @@ internal static partial class Libc
         ? Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1000)
         : ReadClock(Platform.Numbers.BootClock).Ticks / TimeSpan.TicksPerMillisecond;
 
-    /// <summary>This thread's CPU time. Windows counts it too coarsely, so elapsed time is used there.</summary>
+    /// <summary>
+    /// Returns this thread's CPU time. On Windows it returns elapsed time instead, because the resolution of thread CPU
+    /// time is too low there.
+    /// </summary>
     public static TimeSpan ThreadCpuTime() =>
         Platform.IsWindows ? Stopwatch.GetElapsedTime(0) : ReadClock(Platform.Numbers.ThreadClock);
 
-    // This is not inlined, because an import without a GC transition is bound as soon as its caller is compiled, which
-    // would fail on Windows.
+    // This method must not be inlined. An import without a GC transition is bound as soon as its caller is compiled,
+    // and that binding would fail on Windows.
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static unsafe TimeSpan ReadClock(int clock)
     {
@@ -160,7 +167,8 @@ internal static partial class Libc
         return new((time.Seconds * TimeSpan.TicksPerSecond) + (time.Nanoseconds / TimeSpan.NanosecondsPerTick));
     }
 
-    // It never blocks. Reading the time since boot needs no system call, and takes about 20 ns.
+    // The GC transition can be suppressed because clock_gettime never blocks. Reading the time since boot needs no
+    // system call, and takes about 20 ns.
     [LibraryImport("libc", EntryPoint = "clock_gettime")]
     [SuppressGCTransition]
     private static unsafe partial int GetTime(int clock, TimeSpec* time);
@@ -186,10 +194,13 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
     public static partial int Lock(SafeFileHandle file, int operation);
 
-    /// <summary>The inodes of a file system, and those that this process may still use. Zeros if unlimited.</summary>
+    /// <summary>
+    /// Returns the total number of inodes of a file system, and the number that this process may still use. Both are 0
+    /// if the number of inodes is unlimited or unknown.
+    /// </summary>
     public static unsafe (long Total, long Free) CountInodes(string path)
     {
-        long* fields = stackalloc long[32]; // A struct statvfs of 64-bit systems, with room to spare.
+        long* fields = stackalloc long[32]; // An oversized buffer for the 64-bit struct statvfs.
         if (!Platform.HasInodes || !Environment.Is64BitProcess || StatFileSystem(path, fields) != 0) { return default; }
         (long total, long free) = (fields[5], fields[7]);
         return total > 0 && free >= 0 && free <= total ? (total, free) : default;
@@ -198,7 +209,7 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "statvfs", StringMarshalling = StringMarshalling.Utf8)]
     private static unsafe partial int StatFileSystem(string path, long* fields);
 
-    // The layout on 64-bit systems.
+    // The layout of struct timespec on 64-bit systems.
     private struct TimeSpec
     {
         public long Seconds;

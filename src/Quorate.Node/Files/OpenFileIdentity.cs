@@ -5,8 +5,9 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// The identity (device and inode) of an open file, which shows whether its path still leads to it. Linux lets a
-/// process write and sync a file that was deleted or moved, although the node would not find that file after a restart.
+/// The identity (device and inode) of an open file, which is used to check that the file's path still refers to the
+/// same file. Linux lets a process write and sync a file that was deleted or moved, although the node would not find
+/// that file after a restart.
 /// </summary>
 internal sealed partial class OpenFileIdentity
 {
@@ -16,8 +17,8 @@ internal sealed partial class OpenFileIdentity
     // STATX_INO. Asking for timestamps would make the kernel update them with each write.
     private const int InodeOnly = 0x100;
 
-    // The system call is used directly, because older C libraries have no wrapper. It is 0 where statx is not
-    // available.
+    // The system call number of statx, or 0 where statx is not available. The system call is made directly, because
+    // older C libraries have no wrapper for it.
     private static readonly nint StatxSyscallNumber = RuntimeInformation.ProcessArchitecture switch
     {
         Architecture.X64 when Platform.HasInodes => 332,
@@ -30,7 +31,10 @@ internal sealed partial class OpenFileIdentity
     // Null if the identity is unknown. Then only a missing path can be detected.
     private readonly (ulong Device, ulong Inode)? _openedId;
 
-    /// <summary>Remembers a file that was just opened. It must stay open, which keeps its inode number valid.</summary>
+    /// <summary>
+    /// Records the identity of a file that was just opened. The file must stay open, so that its inode number is not
+    /// reused.
+    /// </summary>
     public OpenFileIdentity(string path, SafeFileHandle file)
     {
         (_path, _file) = (path, file);
@@ -41,7 +45,9 @@ internal sealed partial class OpenFileIdentity
     public bool IsDeletedOrMoved =>
         _openedId is not null && IdOf(_path) is { } id ? id != _openedId && id != IdOf(_file) : IsMissing(_path);
 
-    /// <summary>True if the path certainly leads to no file. Any other error returns false.</summary>
+    /// <summary>
+    /// True if the path definitely does not exist. Returns false if the lookup fails for another reason.
+    /// </summary>
     public static bool IsMissing(string path)
     {
         if (!Platform.IsWindows)
@@ -54,14 +60,16 @@ internal sealed partial class OpenFileIdentity
         catch (Exception e) when (e is IOException or UnauthorizedAccessException) { return false; }
     }
 
-    /// <summary>The error that stops a member which has lost a file.</summary>
+    /// <summary>Creates the error that stops a member whose file was deleted, moved or replaced.</summary>
     public static DiskException DeletedOrMovedError(string path) => new(
         DiskFault.NotFound, "check", path,
         "this file, or a directory above it, was deleted, moved or replaced while the member was running. The member "
         + "stops, because its next start would not find what it writes. Put the original files back, replace the "
         + "member, or restore a backup");
 
-    /// <summary>Identifies the file at a path. Returns null if it is missing, or if the platform cannot tell.</summary>
+    /// <summary>
+    /// Returns the identity of the file at a path, or null if the file is missing or the platform provides no identity.
+    /// </summary>
     public static unsafe (ulong Device, ulong Inode)? IdOf(string path)
     {
         ulong* fields = stackalloc ulong[32];
@@ -78,7 +86,7 @@ internal sealed partial class OpenFileIdentity
             : null;
     }
 
-    // A struct statx has the same layout on all processors.
+    // The layout of struct statx is the same on all CPU architectures.
     private static unsafe (ulong Device, ulong Inode) ReadId(ulong* fields) => (fields[17], fields[4]);
 
     [LibraryImport("libc", EntryPoint = "syscall", StringMarshalling = StringMarshalling.Utf8)]

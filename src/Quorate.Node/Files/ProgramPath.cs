@@ -3,7 +3,8 @@ using System.ComponentModel;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// Finds a program as a Unix shell does. .NET would first try the current directory, to which other users may write.
+/// Finds a program as a Unix shell does. .NET would search the current directory first, which is unsafe because other
+/// users may be able to write to that directory.
 /// </summary>
 internal static class ProgramPath
 {
@@ -11,7 +12,7 @@ internal static class ProgramPath
     private const string DefaultPath = "/usr/local/bin:/usr/bin:/bin";
 
     /// <summary>Returns the absolute path. A name without a directory is looked up in PATH only.</summary>
-    /// <exception cref="Win32Exception">No directory of PATH has the program.</exception>
+    /// <exception cref="Win32Exception">No directory in PATH contains the program.</exception>
     public static string Resolve(string program)
     {
         if (Path.GetFileName(program) != program) { return Path.GetFullPath(program); }

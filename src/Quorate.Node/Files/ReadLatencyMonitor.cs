@@ -13,16 +13,17 @@ internal sealed class ReadLatencyMonitor
     private const int HighWaitRatio = RatioScale / 4;
     private const int LowWaitRatio = RatioScale / 8;
     private const int Smoothing = 64;
-    // Probes are rare, and half a second of them must be enough to detect a change.
+    // Probes are infrequent, so each probe gets a high weight: half a second of probes must suffice to detect a change.
     private const int ProbeSmoothing = 8;
 
     private static readonly long ProbeInterval = Stopwatch.Frequency / 20;
 
-    // A read counts as a wait above 20 us. A read from the page cache takes about 3 us. One from the disk takes 40 us
-    // on a virtual machine, and 10 us on the fastest disks, where waiting matters little.
+    // A read that takes longer than 20 us counts as having waited for the disk. A read from the page cache takes about
+    // 3 us. A read from the disk takes 40 us on a virtual machine, and 10 us on the fastest disks, where waiting
+    // matters little.
     private static readonly long WaitThreshold = Stopwatch.Frequency / 50_000;
 
-    // These fields are estimates, so threads may overwrite each other's updates.
+    // These fields are only estimates, so lost updates from concurrent threads are harmless.
     private volatile bool _readsOftenWait;
     private int _waitRatio; // The moving average of the fraction of sampled reads that waited, from 0 to RatioScale.
     private long _nextProbe;
@@ -30,8 +31,11 @@ internal sealed class ReadLatencyMonitor
 
     public bool ReadsOftenWait => _readsOftenWait;
 
-    /// <summary>Returns true if a read may be prefetched, and false if it is to serve as a probe.</summary>
-    /// <param name="offset">The read's offset in its file, which identifies it well enough.</param>
+    /// <summary>Returns true if a read may be prefetched, and false if the read is chosen as a probe.</summary>
+    /// <param name="offset">
+    /// The read's offset in its file. The offset is used to recognize the probe later; a collision with another read is
+    /// harmless.
+    /// </param>
     /// <param name="now">A <see cref="Stopwatch"/> timestamp.</param>
     public bool MayPrefetch(long offset, long now)
     {

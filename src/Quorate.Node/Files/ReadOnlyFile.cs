@@ -8,7 +8,9 @@ internal sealed class ReadOnlyFile : RealFile
 {
     private readonly FileHandleCache _cache;
     private SafeFileHandle? _handle; // Null while the descriptor is closed.
-    private int _readers; // The threads between BeginRead and EndRead. TryClose closes no handle that one of them has.
+    // The number of threads between BeginRead and EndRead. TryClose does not close the handle while this count is
+    // positive.
+    private int _readers;
     private bool _wasRecentlyRead = true;
 
     public ReadOnlyFile(string path, SafeFileHandle handle, ReadLatencyMonitor latency, FileHandleCache cache)
@@ -18,10 +20,10 @@ internal sealed class ReadOnlyFile : RealFile
         ListNode = new(this);
     }
 
-    // This file's node in FileHandleCache's list of files that may be closed.
+    // This file's node in the eviction list of FileHandleCache.
     public LinkedListNode<ReadOnlyFile> ListNode { get; }
 
-    // Distinguishes this file from others with the same path.
+    // A sequence number that distinguishes this instance from other open instances with the same path.
     public long Number { get; set; }
 
     public SafeFileHandle? Handle
@@ -30,8 +32,8 @@ internal sealed class ReadOnlyFile : RealFile
         set => Volatile.Write(ref _handle, value);
     }
 
-    // Closes the descriptor, under FileHandleCache's lock. Returns false if the file is being read, or was
-    // read since the last attempt.
+    // Closes the descriptor. The caller holds the lock of FileHandleCache. Returns false if the file is being read, or
+    // was read since the last call.
     public bool TryClose()
     {
         if (_wasRecentlyRead)
@@ -40,11 +42,14 @@ internal sealed class ReadOnlyFile : RealFile
             return false;
         }
 
-        // A reader increments _readers before it loads the handle. So either it finds no handle, or it is counted here.
+        // A reader increments _readers before it loads the handle. Therefore either the reader finds no handle, or the
+        // check below sees the reader's increment.
         SafeFileHandle? handle = Interlocked.Exchange(ref _handle, null);
         if (Volatile.Read(ref _readers) > 0)
         {
-            Handle = handle; // A reader that found no handle waits for FileHandleCache's lock, and then gets this one.
+            // Restore the handle. A reader that found no handle waits for the lock of FileHandleCache, and then gets
+            // the restored handle.
+            Handle = handle;
             return false;
         }
 

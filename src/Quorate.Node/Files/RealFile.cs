@@ -6,7 +6,7 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 // An open file in the data directory. Small reads are timed, to detect whether they wait for the disk. A write that
-// finds the disk full deletes the ballast file (ReserveFile), if there is one, and retries.
+// fails because the disk is full deletes the ballast file (ReserveFile), if there is one, and retries.
 internal class RealFile(string path, SafeFileHandle handle, ReadLatencyMonitor latency, ReserveFile? reserve = null)
     : IFile
 {
@@ -14,7 +14,7 @@ internal class RealFile(string path, SafeFileHandle handle, ReadLatencyMonitor l
 
     private const long PageBytes = 4096;
     private const int MaxSampledReadBytes = 64 * 1024;
-    private const int ReadAheadBytes = 128 * 1024; // By default, Linux may prefetch no more than this for one call.
+    private const int ReadAheadBytes = 128 * 1024; // By default, Linux may limit each prefetch call to this size.
 
     public string Path { get; } = path;
 
@@ -57,7 +57,8 @@ internal class RealFile(string path, SafeFileHandle handle, ReadLatencyMonitor l
         finally { EndRead(); }
     }
 
-    // Passes bytes from the page cache to a socket, and returns how many it has accepted. Any error returns 0.
+    // Sends bytes from the page cache to a socket with sendfile, and returns the number of bytes that the socket
+    // accepted. Returns 0 on any error.
     public int SendTo(SafeHandle socket, long offset, int count)
     {
         SafeFileHandle readHandle = BeginRead();
@@ -69,7 +70,7 @@ internal class RealFile(string path, SafeFileHandle handle, ReadLatencyMonitor l
     {
         if (!Platform.HasFileAdvice) { return; }
 
-        // The kernel drops only whole, clean pages. This is advice, so a failure does not affect the reader.
+        // The kernel drops only whole, clean pages. The call is only a hint, so a failure is ignored.
         long from = offset & ~(PageBytes - 1);
         Advise(from, ((offset + length + PageBytes - 1) & ~(PageBytes - 1)) - from, Libc.DoNotNeed);
     }
@@ -95,9 +96,9 @@ internal class RealFile(string path, SafeFileHandle handle, ReadLatencyMonitor l
             return;
         }
 
-        // This starts the writeback early. An SSTable that reached the disk in one burst would stall the log's fsyncs
-        // for tens of milliseconds. This call does not wait, so it consumes no error that Sync must report, and its own
-        // failure is harmless.
+        // Start the writeback early. If a whole SST file reached the disk in one burst, it would stall the log's fsyncs
+        // for tens of milliseconds. This call does not wait for the writeback, so it does not consume an error that
+        // Sync must report. A failure of the call itself is harmless.
         long end = (offset + bytes.Length) / WritebackBytes * WritebackBytes;
         if (end > offset && StartsWriteback) { _ = Libc.SyncRange(handle, offset: 0, end, Libc.StartWriting); }
     }
@@ -113,8 +114,8 @@ internal class RealFile(string path, SafeFileHandle handle, ReadLatencyMonitor l
         if (!Platform.HasFileAllocation || Libc.Allocate(handle, mode: 0, offset: 0, length) != 0) { return false; }
 
         // Prefetching the unwritten blocks fills the page cache with single pages, without disk reads. Large writes
-        // would otherwise create multi-page cache units (folios), which each later write dirties as a whole. The
-        // prefetch takes tens of milliseconds, so it runs on the thread pool.
+        // would otherwise create large folios (multi-page units of the page cache), and each later write would dirty a
+        // whole folio. The prefetch takes tens of milliseconds, so it runs on the thread pool.
         bool isRefAdded = false;
         handle.DangerousAddRef(ref isRefAdded);
         ThreadPool.UnsafeQueueUserWorkItem(
@@ -136,7 +137,7 @@ internal class RealFile(string path, SafeFileHandle handle, ReadLatencyMonitor l
     {
         if (Durability == SyncMode.None) { return; }
 
-        // Not retried, not even after EINTR: Linux may have marked the pages clean already.
+        // A failed sync is never retried, not even after EINTR, because Linux may already have marked the pages clean.
         if (Platform.IsWindows) { WindowsFiles.Sync(handle, Path); }
         else if ((Platform.HasDataSync ? Libc.DataSync(handle) : Libc.Flush(handle, Durability)) != 0)
         {

@@ -7,7 +7,8 @@ namespace Quorate.Node.Files;
 
 /// <summary>The capacity and free space of the disk that holds the data directory.</summary>
 /// <param name="TotalBytes">
-/// The size of the file system as df counts it, without the space that is reserved for other users.
+/// The size of the file system, excluding the space that is reserved for privileged users. This is the sum of the
+/// columns "Used" and "Available" of df.
 /// </param>
 /// <param name="FreeBytes">The bytes that this process may still use.</param>
 public readonly record struct DiskSpace(long TotalBytes, long FreeBytes)
@@ -18,12 +19,12 @@ public readonly record struct DiskSpace(long TotalBytes, long FreeBytes)
     /// <summary>The inodes that this process may still use.</summary>
     public long FreeInodes { get; init; }
 
-    /// <summary>Below this many free inodes, the disk is nearly full.</summary>
+    /// <summary>The number of free inodes below which the disk counts as nearly full.</summary>
     public long ReservedInodes => Math.Min(4096, TotalInodes / 4);
 
     /// <summary>
-    /// The free bytes, reduced if inodes are scarcer than bytes. If only a tenth of the inodes is free, not counting
-    /// <see cref="ReservedInodes"/>, at most a tenth of the disk counts as usable.
+    /// The free bytes, reduced if inodes are scarcer than bytes. For example, if only a tenth of the inodes are free,
+    /// not counting <see cref="ReservedInodes"/>, at most a tenth of the disk counts as usable.
     /// </summary>
     public long UsableBytes => TotalInodes == 0 ? FreeBytes : Math.Min(
         FreeBytes, (long)((double)TotalBytes * Math.Max(0, FreeInodes - ReservedInodes) / TotalInodes));
@@ -31,13 +32,14 @@ public readonly record struct DiskSpace(long TotalBytes, long FreeBytes)
 
 /// <summary>The files of one data directory on a real disk. Thread-safe.</summary>
 /// <remarks>
-/// Paths are relative and separated by '/'; "" and "." are the data directory itself. A path that would leave it (an
-/// absolute one, or one with "..") is rejected before any system call. Every disk error becomes a
-/// <see cref="DiskException"/>.
+/// Paths are relative and separated by '/'; "" and "." are the data directory itself. A path that could lead outside
+/// the data directory (an absolute path, or a path with "..") is rejected before any system call. Every disk error
+/// becomes a <see cref="DiskException"/>.
 /// </remarks>
 public sealed class RealFileSystem : IFileSystem
 {
-    // Read-only files get a quarter of the process's descriptors. Clients may get half (ConnectionBudget).
+    // Read-only files may use a quarter of the process's file descriptors. Client connections may use half (see
+    // ConnectionBudget).
     private const int ReadFilesDivisor = 4;
 
     private readonly string _root;
@@ -45,8 +47,8 @@ public sealed class RealFileSystem : IFileSystem
     private readonly FileHandleCache _handles;
 
     /// <summary>Opens a data directory. If it does not exist, it is created with access for its owner only.</summary>
-    /// <param name="root">Path of the directory, absolute or relative to the current one.</param>
-    /// <exception cref="DiskException">It cannot be created, or is not a directory.</exception>
+    /// <param name="root">The path of the directory, absolute or relative to the current directory.</param>
+    /// <exception cref="DiskException">The directory cannot be created, or the path is not a directory.</exception>
     public RealFileSystem(string root)
         : this(root, OpenFiles.Limit() is > 0 and var limit ? limit / ReadFilesDivisor : long.MaxValue)
     {
@@ -87,7 +89,8 @@ public sealed class RealFileSystem : IFileSystem
     }
 
     /// <summary>
-    /// Returns the reason why a path cannot be a data directory, or null if it can. It changes nothing.
+    /// Returns the reason why a path cannot be a data directory, or null if the path is usable. The check does not
+    /// modify the file system.
     /// </summary>
     /// <param name="root">Path of the directory, which need not exist.</param>
     public static DiskException? CheckDataDirectory(string root)
@@ -116,15 +119,17 @@ public sealed class RealFileSystem : IFileSystem
     public string Root => _root;
 
     /// <summary>
-    /// The durability of a sync. It is <see cref="SyncMode.Temporary"/> below the system's temporary directory.
+    /// The durability that a sync provides. The default is <see cref="SyncMode.Temporary"/> if the data directory is
+    /// inside the system's temporary directory.
     /// </summary>
     internal SyncMode Durability { get; init; }
 
-    /// <summary>The ballast file, which is deleted when a write finds the disk full.</summary>
+    /// <summary>The ballast file, which is deleted when a write fails because the disk is full.</summary>
     internal ReserveFile Reserve { get; }
 
     /// <summary>
-    /// Called when the log or an open table needs a file descriptor and none is left. Returns true to try again.
+    /// Called when the write-ahead log or a reopened read-only file needs a file descriptor and none is left. Returns
+    /// true if the open should be retried.
     /// </summary>
     internal Func<DiskException, bool>? WaitForDescriptor { get; set; }
 
@@ -207,7 +212,8 @@ public sealed class RealFileSystem : IFileSystem
             CreateDirectory(path);
         }
 
-        // The node calls this method at every start, so this also restricts directories that earlier releases created.
+        // The node calls this method at every start, so this call also restricts the permissions of directories that
+        // earlier releases created.
         if (path.Split('/')[0] is not ("" or ".") and var topLevelName) { RestrictToOwner(topLevelName); }
     }
 
@@ -280,9 +286,9 @@ public sealed class RealFileSystem : IFileSystem
     private static bool IsWalPath(string path) => path.StartsWith(NodeCore.WalDirectory, StringComparison.Ordinal)
         && path.AsSpan(NodeCore.WalDirectory.Length) is [] or ['/', ..];
 
-    // Frees a descriptor or waits for one, and returns true if the caller should retry. Only the log and reopened files
-    // wait: a failed flush or compaction is retried, but a failure in the log, or in a read that applies an entry,
-    // would be fatal.
+    // Frees a file descriptor or waits for a free descriptor, and returns true if the caller should retry. Only opens
+    // of the write-ahead log and reopens of read-only files wait. A failed flush or compaction is retried later, but a
+    // failure in the log, or in a read while an entry is applied, would be fatal.
     private bool TryFreeOrAwaitDescriptor(DiskException error, bool isReopened = false) =>
         error.Fault == DiskFault.TooManyFiles && (_handles.TryFreeDescriptor()
             || ((isReopened || IsWalPath(error.FilePath)) && WaitForDescriptor?.Invoke(error) == true));
@@ -310,7 +316,8 @@ public sealed class RealFileSystem : IFileSystem
         }
     }
 
-    // The root may be a mount point that all users can enter, so each top-level entry gets owner-only permissions.
+    // The data directory may be a mount point that all users can access, so each top-level entry gets owner-only
+    // permissions.
     private void RestrictToOwner(string name)
     {
         if (Platform.IsWindows) { return; }
@@ -323,7 +330,8 @@ public sealed class RealFileSystem : IFileSystem
         }
         catch (Exception e) when (DiskExceptions.IsDiskError(e))
         {
-            // Another user owns the entry and decides its mode, or the file system has no modes.
+            // Another user owns the entry and controls its permissions, or the file system does not support
+            // permissions.
         }
     }
 
