@@ -1,32 +1,31 @@
 namespace Quorate.Node;
 
 /// <summary>
-/// Forces a garbage collection before the heap reaches its hard limit, if that is at most 1 GiB. Any thread may call
-/// it.
+/// Forces a garbage collection before the heap reaches its hard limit, if that limit is at most 1 GiB. Thread-safe.
 /// </summary>
 /// <remarks>
-/// The .NET collector retains free regions, which count against the limit and can each hold only small or only large
-/// objects. Even the last collection before an OutOfMemoryException releases only some of them. A tiny allocation can
-/// therefore fail, and crash the member, while most of the heap is free. An aggressive collection releases all free
-/// regions.
+/// The .NET garbage collector retains free regions, which count against the limit and can each hold only small or only
+/// large objects. Even the last collection before an OutOfMemoryException releases only some of these regions. A tiny
+/// allocation can therefore fail, and crash the member, while most of the heap is free. An aggressive collection
+/// releases all free regions.
 /// </remarks>
 internal static class HeapReserve
 {
-    // The collection of a larger heap might last until the other members hold an election.
+    // Collecting a larger heap might pause the process for so long that the other members start an election.
     private const long MaxLimit = 1L << 30;
 
-    // Requests, flushes and compactions of large values allocate this much between two checks. Each iteration of an
-    // event loop calls CollectIfNeeded.
+    // The minimum headroom. Requests, flushes and compactions of large values can allocate this much between two
+    // checks. Each iteration of an event loop calls CollectIfNeeded.
     private const long MinReserve = 32L << 20;
 
     private static long _nextCheck = long.MaxValue; // The total of allocated bytes at which the next check is due.
-    private static long _committedAfterGc; // The committed bytes after the last collection that this class ran.
+    private static long _committedAfterGc; // The committed bytes after the last forced collection.
 
-    /// <summary>Enables the checks. Only a dedicated server process calls it.</summary>
+    /// <summary>Enables the checks. Only a dedicated server process calls this method.</summary>
     public static void Enable() => Volatile.Write(ref _nextCheck, 0);
 
     /// <summary>
-    /// Collects garbage if too little of the heap limit is left uncommitted. Most calls only compare two numbers.
+    /// Forces a collection if the committed memory is too close to the heap limit. Most calls only compare two numbers.
     /// </summary>
     public static void CollectIfNeeded()
     {
@@ -40,7 +39,8 @@ internal static class HeapReserve
         // The runtime reports the committed memory only as of the last collection.
         long growth = GC.GetTotalMemory(forceFullCollection: false) - (lastGc.HeapSizeBytes - lastGc.FragmentedBytes);
 
-        // The reserve is at most half of what was left free, or a full heap would be collected again and again.
+        // The headroom is at most half of the memory that the last forced collection left free. Otherwise a nearly full
+        // heap would be collected at every check.
         long reserve = Math.Min(Math.Max(limit / 10, MinReserve), (limit - _committedAfterGc) / 2);
         if (lastGc.TotalCommittedBytes + growth > limit - reserve)
         {

@@ -7,36 +7,46 @@ namespace Quorate.Node;
 /// A request from a protocol server (a door) to the server of the same protocol on another member, about a shard that
 /// this node does not serve.
 /// </summary>
-/// <param name="Door">The door's name.</param>
+/// <param name="Door">The name of the protocol server.</param>
 /// <param name="Shard">The shard.</param>
-/// <param name="Body">The request in the door's own format. It must not change until it is answered.</param>
+/// <param name="Body">
+/// The request in the protocol server's own format. The bytes must not change until the request completes.
+/// </param>
 /// <param name="IsRetryable">
-/// True if the request may be repeated, even if an earlier attempt may have arrived.
+/// True if the request may be retried even though an earlier attempt may have been delivered.
 /// </param>
 public sealed record ShardRequest(string Door, ShardId Shard, ReadOnlyMemory<byte> Body, bool IsRetryable)
 {
     /// <summary>
     /// The value of <see cref="Shard"/> for a request that concerns the member instead of a shard. Older releases
-    /// decline such a request.
+    /// reject such a request.
     /// </summary>
     public static ShardId NoShard => default;
 
-    /// <summary>Receives the reply in pieces, as it arrives. If it is null, the result has the whole reply.</summary>
+    /// <summary>
+    /// Receives the reply in chunks as it arrives. If the callback is null, the result contains the whole reply.
+    /// </summary>
     public Func<ReadOnlyMemory<byte>, ValueTask>? OnReplyChunk { get; init; }
 
     /// <inheritdoc cref="ProposalBuffers.AdmitsReply"/>
     public Func<int, bool>? AdmitsReply { get; init; }
 }
 
-/// <summary>Sends doors' requests about shards to other members. Thread-safe.</summary>
+/// <summary>Sends the shard requests of protocol servers to other members. Thread-safe.</summary>
 public interface IShardCalls
 {
     /// <summary>Finds a member that serves the shard, and sends the request to it.</summary>
-    /// <returns>The result, as for a proposal; null if this node now serves the shard and nothing was done.</returns>
+    /// <returns>
+    /// The result, in the same form as for a proposal. Null if this node now serves the shard itself, in which case the
+    /// request was not executed.
+    /// </returns>
     ValueTask<ProposeResult?> CallShardAsync(ShardRequest question, CancellationToken cancellationToken = default);
 
     /// <summary>Sends the request to one particular member, without retries.</summary>
-    /// <returns>NoShard if the member cannot be reached or does not serve the shard, and nothing happened.</returns>
+    /// <returns>
+    /// The result. The outcome is <see cref="RequestOutcome.NoShard"/> if the member is unreachable or does not serve
+    /// the shard, in which case the request was not executed.
+    /// </returns>
     ValueTask<ProposeResult> CallMemberAsync(NodeId member, ShardRequest question, CancellationToken stop) =>
         new(new ProposeResult(RequestOutcome.NoShard, default));
 }

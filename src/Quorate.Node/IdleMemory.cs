@@ -3,8 +3,8 @@ using Quorate.Node.Files;
 namespace Quorate.Node;
 
 /// <summary>
-/// Returns memory to the operating system when a server becomes idle after a load. Neither the .NET runtime nor the C
-/// library does that by itself, because both free memory only during later allocations.
+/// Returns memory to the operating system when a server becomes idle after a busy period. Neither the .NET runtime nor
+/// the C library does that automatically, because both release memory only during later allocations.
 /// </summary>
 internal sealed class IdleMemory : IDisposable
 {
@@ -27,8 +27,8 @@ internal sealed class IdleMemory : IDisposable
 
     private void Check()
     {
-        // When memory is short, even a busy server trims, because malloc's arenas retain what the block cache has
-        // freed.
+        // When memory is low, even a busy server trims the native heap, because malloc's arenas retain the memory that
+        // the block cache has freed.
         if (ServerMemory.IsLow) { Libc.TrimHeap(); }
         TimeSpan cpuTime = Environment.CpuUsage.TotalTime;
         IdleStep step = _schedule.Next(cpuTime, _node.Requests, _node.QuiescentReleases, _node.UnflushedBytes);

@@ -1,24 +1,26 @@
 namespace Quorate.Node;
 
 /// <summary>
-/// One caller's handle on a lock that allows it to run a command that needs much memory. A small heap has
-/// room for only one such command, whether it is a write on an event loop or a read in a protocol server, so callers
-/// get the lock in order of arrival. An instance is not thread-safe.
+/// One caller's handle on the lock that a caller must hold to run a command that needs a large amount of memory. A
+/// small heap has room for only one such command, whether the command is a write on an event loop or a read in a
+/// protocol server. Callers acquire the lock in order of arrival. An instance is not thread-safe.
 /// </summary>
-/// <remarks>The holder must not wait for a write, because that write may need the same lock.</remarks>
-/// <param name="gate">Admits one holder at a time. If it is null, there is no limit.</param>
+/// <remarks>The holder of the lock must not wait for a write, because that write may need the same lock.</remarks>
+/// <param name="gate">The semaphore that admits one holder at a time, or null for no limit.</param>
 internal sealed class LargeCommandLock(SemaphoreSlim? gate)
 {
     private const long SmallHeapBytes = 1024 * 1024 * 1024;
 
-    // The heap belongs to the process, so all nodes in it share the lock.
+    // The heap belongs to the process, so all nodes in the process share the lock.
     private static readonly SemaphoreSlim? HeapGate =
         GC.GetGCMemoryInfo().TotalAvailableMemoryBytes < SmallHeapBytes ? new(1, 1) : null;
 
-    // Null unless this caller holds the lock or is queued for it. It completes when the lock is granted.
+    // A task that completes when the lock is granted. Null unless this caller holds the lock or is queued for it.
     private Task? _acquisition;
 
-    /// <summary>Creates a handle on the process-wide lock. With a heap of 1 GiB or more, it never waits.</summary>
+    /// <summary>
+    /// Creates a handle on the process-wide lock. With a heap of 1 GiB or more, acquiring the lock never waits.
+    /// </summary>
     public LargeCommandLock()
         : this(HeapGate)
     {
@@ -34,8 +36,8 @@ internal sealed class LargeCommandLock(SemaphoreSlim? gate)
     public static SemaphoreSlim NewGroupGate() => new(1, 1);
 
     /// <summary>
-    /// Returns the semaphore for the event loops of one node. Even on a large heap, only one of them runs a large
-    /// command.
+    /// Returns the semaphore for the event loops of one node. Even with a large heap, only one event loop at a time
+    /// runs a large command.
     /// </summary>
     public static SemaphoreSlim NewGateForLoops() => HeapGate ?? new(1, 1);
 
@@ -47,11 +49,14 @@ internal sealed class LargeCommandLock(SemaphoreSlim? gate)
     }
 
     /// <summary>
-    /// Joins the queue, unless the caller is in it. The task completes when the caller holds the lock.
+    /// Joins the queue for the lock, unless the caller is already queued. The task completes when the caller holds the
+    /// lock.
     /// </summary>
     public Task AcquireAsync() => gate is null ? Task.CompletedTask : _acquisition ??= WaitInQueueAsync(gate);
 
-    /// <summary>Releases the lock. If the caller is still queued, it is released as soon as it is granted.</summary>
+    /// <summary>
+    /// Releases the lock. If the caller is still queued, the lock is released as soon as it is granted.
+    /// </summary>
     public void Release()
     {
         if (_acquisition is not { } acquisition) { return; }

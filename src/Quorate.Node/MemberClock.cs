@@ -4,24 +4,26 @@ using Quorate.Node.Health;
 namespace Quorate.Node;
 
 /// <summary>
-/// The clock of a member's timers. It shows real time, plus the time that a test has skipped. See Timers.md.
+/// The clock that a member's timers use. It reports real time, plus any time that a test has skipped. See Timers.md.
 /// </summary>
 public class MemberClock : TimeProvider
 {
     private static readonly long TicksPerMillisecond = Stopwatch.Frequency / 1000;
 
-    private long _skippedMilliseconds; // In milliseconds.
+    private long _skippedMilliseconds;
 
     private protected MemberClock() => (Coalescing, Connections) = (new CoalescingClock(this), this);
 
-    /// <summary>The clock that never skips.</summary>
+    /// <summary>The clock that always reports real time.</summary>
     public static MemberClock Real { get; } = new();
 
-    /// <summary>The same clock for periodic background work, whose timers expire together.</summary>
+    /// <summary>
+    /// A view of this clock for periodic background work, which aligns timers so that they expire together.
+    /// </summary>
     public TimeProvider Coalescing { get; }
 
     /// <summary>
-    /// The clock that measures how long the other end of a connection has been silent. It differs from this clock only
+    /// The clock that measures how long the remote end of a connection has been idle. It differs from this clock only
     /// in a test whose clients stay connected while the member skips time.
     /// </summary>
     public MemberClock Connections { get; internal init; }
@@ -43,7 +45,10 @@ public class MemberClock : TimeProvider
     public override DateTimeOffset GetUtcNow() =>
         DateTimeOffset.UtcNow.AddTicks(SkippedMilliseconds * TimeSpan.TicksPerMillisecond);
 
-    /// <summary>Returns a source that is cancelled after a time on this clock, or together with a token.</summary>
+    /// <summary>
+    /// Returns a cancellation source that is cancelled after a delay on this clock, or when the given token is
+    /// cancelled.
+    /// </summary>
     public CancellationTokenSource CreateTimeout(
         TimeSpan time, CancellationToken stop) => new LinkedTimeout(time, this, stop);
 

@@ -22,27 +22,27 @@ public sealed record PeerCounters(
 }
 
 /// <summary>The counters of one event loop since the node started.</summary>
-/// <param name="Replicas">The replicas that it serves now.</param>
-/// <param name="Turns">Its iterations.</param>
-/// <param name="CpuTime">Their CPU time, estimated from a sample.</param>
+/// <param name="Replicas">The number of replicas that the loop currently serves.</param>
+/// <param name="Turns">The number of loop iterations.</param>
+/// <param name="CpuTime">The CPU time of the iterations, estimated from a sample.</param>
 public sealed record LoopCounters(int Replicas, long Turns, TimeSpan CpuTime);
 
 /// <summary>A snapshot of a node's metrics.</summary>
 /// <param name="Syncs">The latency of writing and syncing the log.</param>
 /// <param name="SyncQueueBatches">Batches that wait for the sync thread.</param>
-/// <param name="SyncQueueBytes">Their bytes.</param>
-/// <param name="InboxRequests">Requests that wait for a loop.</param>
-/// <param name="InboxBytes">Their bytes.</param>
+/// <param name="SyncQueueBytes">The total size of the batches that wait for the sync thread.</param>
+/// <param name="InboxRequests">Requests that wait for an event loop.</param>
+/// <param name="InboxBytes">The total size of the requests that wait for an event loop.</param>
 /// <param name="JobsWaiting">Jobs that wait for a thread.</param>
 /// <param name="JobsRunning">Jobs that are running.</param>
 /// <param name="LoopTurns">The iterations of all event loops.</param>
-/// <param name="SkippedTicks">Ticks that were skipped after a pause.</param>
+/// <param name="SkippedTicks">Raft ticks that were skipped after a pause.</param>
 /// <param name="FreeBytes">The disk's free space at the last measurement; -1 if it is unknown.</param>
 /// <param name="DiskNearlyFull">True while commands are refused for lack of space.</param>
 /// <param name="CompactionRate">
 /// The bytes per second that compactions may write now; <see cref="long.MaxValue"/> if there is no limit.
 /// </param>
-/// <param name="CompactionWaitTime">The total time that compactions have waited for that limit.</param>
+/// <param name="CompactionWaitTime">The total time that compactions have waited for the rate limiter.</param>
 /// <param name="Peers">The counters of each link, ordered by peer.</param>
 public sealed record NodeCounters(
     LatencySummary Syncs, int SyncQueueBatches, long SyncQueueBytes, int InboxRequests, long InboxBytes, int JobsWaiting,
@@ -52,18 +52,22 @@ public sealed record NodeCounters(
     /// <summary>The CPU time of all event loops, estimated from a sample.</summary>
     public TimeSpan LoopCpuTime { get; init; }
 
-    /// <summary>The counts of each loop. The first is the system loop, which has the cluster's metadata.</summary>
+    /// <summary>
+    /// The counters of each event loop. The first loop is the system loop, which hosts the cluster's metadata.
+    /// </summary>
     public IReadOnlyList<LoopCounters> Loops { get; init; } = [];
 
     /// <summary>The CPU time of the log's writes and fsyncs, estimated from a sample.</summary>
     public TimeSpan SyncCpuTime { get; init; }
 
-    /// <summary>How often the other loops have paused so that the system loop could access their replicas.</summary>
+    /// <summary>
+    /// The number of times that the other loops have paused so that the system loop could access their replicas.
+    /// </summary>
     public long ControlTurns { get; init; }
 
-    /// <summary>The time that the work of those pauses has taken.</summary>
+    /// <summary>The total time that the system loop has spent working while the other loops were paused.</summary>
     public TimeSpan ControlTime { get; init; }
 
-    /// <summary>The free inodes of the disk; negative if they are unlimited or unknown.</summary>
+    /// <summary>The number of free inodes on the disk. Negative if the number is unlimited or unknown.</summary>
     public long FreeInodes { get; init; } = -1;
 }

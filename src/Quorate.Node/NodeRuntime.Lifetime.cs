@@ -7,7 +7,7 @@ using Quorate.Replication;
 
 namespace Quorate.Node;
 
-// How the node's threads start and end: by a graceful stop, as in a crash, or after a fatal error.
+// Starts and stops the node's threads. A node stops gracefully, abruptly as in a crash, or after a fatal error.
 public sealed partial class NodeRuntime
 {
     /// <summary>
@@ -16,10 +16,10 @@ public sealed partial class NodeRuntime
     /// </summary>
     /// <param name="options">The node's settings.</param>
     /// <param name="log">Receives the node's log messages.</param>
-    /// <param name="surroundings">Replacements for tests; null for the real machine.</param>
+    /// <param name="surroundings">Replacements for system dependencies in tests, or null for the real system.</param>
     /// <param name="directoryLock">
-    /// The directory's lock, if the caller has already taken it. The node then owns it. If it is null, the node takes
-    /// the lock.
+    /// The directory's lock, if the caller has already taken it. The node then owns the lock. If this argument is null,
+    /// the node takes the lock itself.
     /// </param>
     /// <exception cref="ArgumentException">The options are invalid. The message lists the problems.</exception>
     /// <exception cref="DataDirectoryInUseException">Another process uses the directory.</exception>
@@ -46,7 +46,8 @@ public sealed partial class NodeRuntime
     /// durable, and closes its files.
     /// </summary>
     /// <remarks>
-    /// It may be called repeatedly. After <see cref="Fatal"/>, it only releases threads, sockets and the lock.
+    /// This method may be called repeatedly. After <see cref="Fatal"/> has completed, it only releases threads, sockets
+    /// and the directory lock.
     /// </remarks>
     public Task StopAsync() => Stop(isGraceful: true);
 
@@ -79,7 +80,7 @@ public sealed partial class NodeRuntime
         _directoryChecks = Supervisor.Every("directory-watch", TimeSpan.FromSeconds(1), _directory.Check);
     }
 
-    // Halts the node permanently, from any thread. Once the loops halt, nothing is acknowledged or sent.
+    // Halts the node permanently. Once the loops halt, nothing is acknowledged or sent. Thread-safe.
     private void Fail(Exception cause)
     {
         Supervisor.Dispose();
@@ -95,7 +96,7 @@ public sealed partial class NodeRuntime
         }
         finally
         {
-            _fatal.TrySetResult(error); // The server must end even if logging fails for lack of memory.
+            _fatal.TrySetResult(error); // The server must exit even if logging fails for lack of memory.
         }
     }
 
@@ -108,7 +109,7 @@ public sealed partial class NodeRuntime
         }
     }
 
-    // Stopping joins the node's threads, so it must not run on the caller's thread, which may be one of them.
+    // Stopping joins the node's threads, so it must not run on the caller's thread, which may be one of those threads.
     private static Task OnNewThread(Action action)
     {
         try
@@ -117,7 +118,8 @@ public sealed partial class NodeRuntime
         }
         catch (TaskSchedulerException)
         {
-            // The system allows no more threads. The pool has some, unless all of them wait for the disk.
+            // The system cannot create another thread. Fall back to the thread pool, which has a free thread unless all
+            // its threads are waiting for the disk.
             return Task.Run(action);
         }
     }
@@ -145,12 +147,14 @@ public sealed partial class NodeRuntime
         wasGraceful &= threadsEnded && !_loops.HasFailed; // The final fsync may have failed after the loops ended.
         if (wasGraceful)
         {
-            // Closing the write-ahead log marks all of its records as synced, so it must not be closed after a failure.
+            // Closing the write-ahead log marks all of its records as synced, so the log must not be closed after a
+            // failure.
             _core.Dispose();
             _wal.Dispose();
         }
 
-        // After a graceful stop, only a read that one event loop was passing to another is left.
+        // Fail the requests that are still pending. After a graceful stop, these can only be reads that one event loop
+        // was passing to another loop.
         foreach (NodeLoop loop in loopEnded ? _loops.All : [])
         {
             loop.Context.Pending.AbandonAll(RequestOutcome.Unknown);
@@ -160,7 +164,7 @@ public sealed partial class NodeRuntime
             threadsEnded ? LogSeverity.Info : LogSeverity.Warning, "node-stopped", new("node", Node.ToString()),
             new("graceful", wasGraceful ? "yes" : "no"));
 
-        // The lock is kept while any thread of this node may still write to the directory.
+        // The directory lock is kept while any thread of this node may still write to the directory.
         if (threadsEnded) { _lock.Dispose(); }
     }
 

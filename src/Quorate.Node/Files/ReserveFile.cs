@@ -7,24 +7,28 @@ namespace Quorate.Node.Files;
 
 /// <summary>
 /// Ballast files that reserve disk space for emergencies. One file reserves bytes, and a few empty files reserve
-/// inodes. A write that finds the disk full deletes one of them and retries, so that the node can still log a deletion,
-/// flush it and compact it. Thread-safe.
+/// inodes. A write that fails because the disk is full deletes a ballast file and retries. The node can thus still
+/// append a deletion to its log, and run the flush and compaction that free the space. Thread-safe.
 /// </summary>
 /// <param name="root">The data directory.</param>
-/// <param name="create">Creates a file of the given size. It returns false if there is no room. For tests.</param>
+/// <param name="create">
+/// Replaces file creation in tests. It creates a file of the given size, and returns false if the disk is full.
+/// </param>
 internal sealed class ReserveFile(string root, Func<string, long, bool>? create = null)
 {
     public const string FileName = "RESERVE";
     public const string InodeDirectory = "RESERVE-INODES";
 
     private const long StepBytes = 1024 * 1024;
-    private const long MaxBytes = 32 * StepBytes; // Enough for a flush and the compaction of one table.
+    private const long MaxBytes = 32 * StepBytes; // Enough for a flush and the compaction of one SST file.
     private const int MaxInodes = 16;
 
     private readonly string _path = Path.Combine(root, FileName);
     private readonly Func<string, long, bool> _create = create ?? TryCreate;
     private readonly Lock _gate = new();
-    private long _bytes; // The reserved bytes. A file from an earlier run does not count until it is recreated.
+
+    // The reserved bytes. A ballast file from before the last restart does not count until it is recreated.
+    private long _bytes;
     private int _inodes;
     private bool _wasDiskFull;
     private volatile int _releaseCount;
@@ -32,10 +36,10 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
     /// <summary>A counter that changes whenever the reserve has released space.</summary>
     public int ReleaseCount => _releaseCount;
 
-    /// <summary>Called when the disk begins to refuse writes. It must not block.</summary>
+    /// <summary>Called when the disk begins to reject writes. The callback must not block.</summary>
     public Action? OnDiskFull { get; set; }
 
-    /// <summary>Enlarges the reserve if there is room. Returns the space that is free outside it.</summary>
+    /// <summary>Enlarges the ballast files if there is room. Returns the free space that remains afterwards.</summary>
     /// <param name="space">The disk's current free space.</param>
     /// <param name="reserveBytes">See <see cref="NodeRuntimeOptions.ReserveBytes"/>.</param>
     public DiskSpace Refill(DiskSpace space, long reserveBytes)
@@ -48,8 +52,8 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
             long targetBytes = Math.Min(MaxBytes, reserve / 2) / StepBytes * StepBytes;
             int inodes = (int)Math.Min(MaxInodes, space.ReservedInodes / 2);
 
-            // The file system does not count a user's quota in its free space. After a refused write, only a trial
-            // allocation shows that there is room again.
+            // The free space that the file system reports does not reflect a user's disk quota. After a rejected write,
+            // only a trial allocation can show that there is room again.
             if (_wasDiskFull && space.FreeBytes >= reserve)
             {
                 _wasDiskFull = !TryGrowTo(2 * targetBytes, 2 * inodes);
@@ -62,7 +66,9 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
         }
     }
 
-    /// <summary>Deletes a part of the reserve if the disk is full. Returns true if the caller should retry.</summary>
+    /// <summary>
+    /// Deletes a ballast file if the error means that the disk is full. Returns true if the caller should retry.
+    /// </summary>
     /// <param name="error">The disk's error.</param>
     /// <param name="releaseCountBefore">
     /// The value of <see cref="ReleaseCount"/> before the operation that failed.
@@ -81,8 +87,9 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
         }
     }
 
-    // On Linux, the blocks are allocated beyond the end of the file. Its length stays 0, so a copy of the data
-    // directory does not include them. .NET's own preallocation would ignore an exceeded quota.
+    // On Linux, the blocks are allocated beyond the end of the file. The file's length stays 0, so a copy of the data
+    // directory does not include the blocks. The method calls fallocate directly, because .NET's own preallocation
+    // would ignore an exceeded quota.
     private static bool TryCreate(string path, long bytes)
     {
         try
@@ -120,7 +127,7 @@ internal sealed class ReserveFile(string root, Func<string, long, bool>? create 
         }
     }
 
-    // Grows the reserve to this size. Returns false if the disk has no room for it.
+    // Grows the reserve to the given numbers of bytes and inodes. Returns false if the disk is too full.
     private bool TryGrowTo(long bytes, int inodes)
     {
         if (bytes > _bytes)

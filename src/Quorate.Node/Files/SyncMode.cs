@@ -7,10 +7,13 @@ internal enum SyncMode
     Durable,
 
     /// <summary>
-    /// For temporary directories. The same, except on macOS, where the data may stay in the drive's cache.
+    /// Like <see cref="Durable"/>, except that on macOS the data may stay in the drive's cache. For temporary
+    /// directories.
     /// </summary>
     Temporary,
 
-    /// <summary>A sync does nothing, so the data survives only a crash of the process. For test clusters.</summary>
+    /// <summary>
+    /// A sync does nothing, so the data survives a process crash but not a power loss. For test clusters.
+    /// </summary>
     None,
 }

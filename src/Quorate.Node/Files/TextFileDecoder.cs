@@ -2,22 +2,22 @@ using System.Text;
 
 namespace Quorate.Node.Files;
 
-/// <summary>Text is not valid in its encoding.</summary>
+/// <summary>The exception for text that is not valid in its encoding.</summary>
 /// <param name="encoding">The encoding that was detected at the start of the text.</param>
-/// <param name="line">The line of the first invalid byte, from 1.</param>
+/// <param name="line">The 1-based line number of the first invalid byte.</param>
 internal sealed class TextDecodingException(Encoding encoding, long line)
     : IOException($"line {line}: the text is not valid {encoding.WebName.ToUpperInvariant()}. Save it as UTF-8")
 {
     /// <summary>The encoding's name, such as UTF-8.</summary>
     public string EncodingName => encoding.WebName.ToUpperInvariant();
 
-    /// <summary>The line of the first invalid byte, from 1.</summary>
+    /// <summary>The 1-based line number of the first invalid byte.</summary>
     public long Line => line;
 }
 
 /// <summary>
-/// Decodes text files in the encodings that editors and shells write: UTF-8, UTF-16 or UTF-32, with or without a byte
-/// order mark. Values that may be binary must not pass through here.
+/// Decodes text files in the encodings that editors and shells write: UTF-8 or UTF-16, with or without a byte order
+/// mark, and little-endian UTF-32 with a byte order mark. Do not use this class for data that may be binary.
 /// </summary>
 internal static class TextFileDecoder
 {
@@ -26,16 +26,16 @@ internal static class TextFileDecoder
         new(false, byteOrderMark: true, throwOnInvalidBytes: true);
     private static readonly UnicodeEncoding Utf16BigEndian = new(true, byteOrderMark: true, throwOnInvalidBytes: true);
 
-    // UTF-32 is tested first, because its byte order mark begins with that of UTF-16.
+    // UTF-32 is tested before UTF-16, because its byte order mark begins with the byte order mark of UTF-16.
     private static readonly Encoding[] EncodingsWithBom =
         [Utf8, new UTF32Encoding(false, byteOrderMark: true, throwOnInvalidCharacters: true), Utf16LittleEndian,
             Utf16BigEndian];
 
-    /// <summary>The encoding whose byte order mark the bytes begin with, or null.</summary>
+    /// <summary>Returns the encoding whose byte order mark is a prefix of the bytes, or null.</summary>
     public static Encoding? DetectBom(ReadOnlyMemory<byte> start) =>
         Array.Find(EncodingsWithBom, candidate => start.Span.StartsWith(candidate.Preamble));
 
-    /// <summary>Whether further bytes could still complete a byte order mark.</summary>
+    /// <summary>True if the bytes are an incomplete byte order mark, which further bytes could complete.</summary>
     public static bool IsPartialBom(ReadOnlyMemory<byte> start) =>
         Array.Exists(EncodingsWithBom,
             candidate => candidate.Preamble.Length > start.Length && candidate.Preamble.StartsWith(start.Span));
@@ -58,7 +58,8 @@ internal static class TextFileDecoder
     }
 
     /// <summary>
-    /// Decodes a PEM file. Invalid bytes are replaced, because PEM ignores any text around its blocks.
+    /// Decodes a PEM file. Invalid bytes become replacement characters instead of causing an error, because PEM ignores
+    /// any text outside its blocks.
     /// </summary>
     public static string ToPem(ReadOnlyMemory<byte> file)
     {
@@ -66,7 +67,10 @@ internal static class TextFileDecoder
         return WithReplacementFallback(encoding).GetString(file.Span);
     }
 
-    /// <summary>Describes a failure to decode bytes that begin in a given line.</summary>
+    /// <summary>
+    /// Creates the exception for a decoding failure. <paramref name="firstLine"/> is the line number at which
+    /// <paramref name="bytes"/> begins.
+    /// </summary>
     public static TextDecodingException CreateDecodingError(
         Encoding encoding, ReadOnlySpan<byte> bytes, DecoderFallbackException failure, long firstLine)
     {
@@ -76,7 +80,8 @@ internal static class TextFileDecoder
 
     private static Encoding WithReplacementFallback(Encoding encoding) => Encoding.GetEncoding(encoding.CodePage);
 
-    // Removes the mark. Without one, the zero byte of an ASCII character reveals UTF-16, as in JSON and YAML.
+    // Detects the encoding, and removes the byte order mark. If there is no mark, UTF-16 is recognized by the zero byte
+    // of an initial ASCII character, as in JSON and YAML.
     private static Encoding DetectEncodingAndStripBom(ref ReadOnlyMemory<byte> file)
     {
         if (DetectBom(file) is not { } bomEncoding)

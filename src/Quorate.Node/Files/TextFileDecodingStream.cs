@@ -3,8 +3,9 @@ using System.Text;
 namespace Quorate.Node.Files;
 
 /// <summary>
-/// The streaming form of <see cref="TextFileDecoder"/>: reads text of any length as UTF-8, as it arrives. It drops a
-/// byte order mark and converts UTF-16 and UTF-32. Other input passes unchanged, even if it is not valid UTF-8.
+/// The streaming form of <see cref="TextFileDecoder"/>: converts text of any length to UTF-8 as the text arrives. The
+/// stream drops a byte order mark, and converts UTF-16 and UTF-32 input that has such a mark. Other input passes
+/// through unchanged, even if it is not valid UTF-8.
 /// </summary>
 /// <param name="input">The source, which is disposed of with this stream.</param>
 internal sealed class TextFileDecodingStream(Stream input) : Stream
@@ -30,7 +31,9 @@ internal sealed class TextFileDecodingStream(Stream input) : Stream
         set => throw new NotSupportedException();
     }
 
-    /// <exception cref="TextDecodingException">The input is not valid in the encoding of its mark.</exception>
+    /// <exception cref="TextDecodingException">
+    /// The input is not valid in the encoding that its byte order mark indicates.
+    /// </exception>
     public override int Read(byte[] buffer, int offset, int count)
     {
         while (_pendingOutput.IsEmpty && !_hasEnded)
@@ -61,8 +64,8 @@ internal sealed class TextFileDecodingStream(Stream input) : Stream
         base.Dispose(disposing);
     }
 
-    // Detects the encoding. It reads further only while the bytes so far could begin a byte order mark, so that a short
-    // line from a terminal is passed on at once.
+    // Detects the encoding. The method keeps reading only while the bytes so far are an incomplete byte order mark, so
+    // that a short line from a terminal is returned immediately.
     private ReadOnlyMemory<byte> DetectEncoding()
     {
         _isEncodingDetected = true;

@@ -1,7 +1,7 @@
 namespace Quorate.Node.Files;
 
-// Windows errors (winerror.h), as .NET reports them in HResult. They are negative, so none can be mistaken
-// for an errno.
+// Windows error codes (winerror.h), in the form in which .NET reports them in HResult. These values are negative, so
+// they cannot be mistaken for errno values.
 internal static class WindowsErrors
 {
     public const int InvalidFunction = Win32 | 1;

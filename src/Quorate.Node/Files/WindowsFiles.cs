@@ -10,12 +10,12 @@ using Quorate.Core;
 namespace Quorate.Node.Files;
 
 /*
- * The Windows calls that RealFileSystem needs beyond those of .NET.
+ * The Windows calls that RealFileSystem needs and that .NET does not provide.
  *
- * Deleting or replacing an open file takes effect at once, as on Linux. NTFS calls that POSIX semantics
- * (FILE_DISPOSITION_INFORMATION_EX, FILE_RENAME_INFORMATION). Without them, a deleted file keeps its name until it is
- * closed, and an open file cannot be replaced. A directory can be renamed only while no file below it is open (MS-FSA,
- * 2.1.4.2). Names are made durable by flushing a handle of their directory.
+ * Deleting or replacing an open file takes effect immediately, as on Linux. NTFS calls this behaviour "POSIX semantics"
+ * (FILE_DISPOSITION_INFORMATION_EX, FILE_RENAME_INFORMATION). Without POSIX semantics, a deleted file keeps its name
+ * until it is closed, and an open file cannot be replaced. A directory can be renamed only while no file below it is
+ * open (MS-FSA, 2.1.4.2). Directory entries are made durable by flushing a handle to their directory.
  */
 [SupportedOSPlatform("windows")]
 internal static partial class WindowsFiles
@@ -39,13 +39,14 @@ internal static partial class WindowsFiles
     private const uint OpenReparsePoint = 0x00200000; // FILE_FLAG_OPEN_REPARSE_POINT.
     private const uint ReplaceExisting = 1;
 
-    // How long calls are retried. Virus scanners and indexers open new files, and some block writes, renames and
-    // deletions meanwhile.
+    // How long failed calls are retried. Virus scanners and indexers open new files, and some of these programs block
+    // writes, renames and deletions while they have a file open.
     private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(10);
 
     /// <summary>
-    /// Creates a directory that only this user, the system and administrators can access. Does nothing if it exists.
+    /// Creates a directory that only the current user, the system and administrators can access. Does nothing if the
+    /// directory exists.
     /// </summary>
     public static void CreatePrivateDirectory(string path)
     {
@@ -56,7 +57,7 @@ internal static partial class WindowsFiles
         rights.CreateDirectory(path);
     }
 
-    /// <summary>Returns the reason why a path cannot be a data directory, or null if it can.</summary>
+    /// <summary>Returns the reason why a path cannot be a data directory, or null if the path is usable.</summary>
     public static DiskException? CheckDataDirectory(string path)
     {
         string existing = path;
@@ -66,7 +67,10 @@ internal static partial class WindowsFiles
         return directory.IsInvalid ? DiskExceptions.FromErrno(Marshal.GetHRForLastWin32Error(), "use", existing) : null;
     }
 
-    /// <summary>Measures the volume that holds a directory, which may be mounted below another volume.</summary>
+    /// <summary>
+    /// Returns the capacity and free space of the volume that contains a directory. That volume may be mounted below
+    /// another volume.
+    /// </summary>
     public static DiskSpace GetDiskSpace(string path) => GetDiskFreeSpace(path, out long free, out long total, 0) != 0
         ? new DiskSpace(total, free)
         : throw DiskExceptions.FromErrno(Marshal.GetHRForLastWin32Error(), "measure", path);
@@ -109,7 +113,7 @@ internal static partial class WindowsFiles
         }
     }
 
-    /// <summary>Removes the name of a file, or an empty directory.</summary>
+    /// <summary>Deletes a file or an empty directory.</summary>
     /// <param name="path">The absolute path.</param>
     /// <param name="displayName">The name for error messages.</param>
     public static void Delete(string path, string displayName) => CallWithRetry("delete", displayName, () =>
@@ -118,7 +122,7 @@ internal static partial class WindowsFiles
         return IsUnsupported(error) ? SetInformationByPath(path, PlainDispositionInfo, [EnableFlag]) : error;
     });
 
-    /// <summary>Removes a directory and all it holds; does nothing if it does not exist.</summary>
+    /// <summary>Deletes a directory recursively. Does nothing if the directory does not exist.</summary>
     /// <param name="path">The absolute path.</param>
     /// <param name="displayName">The name for error messages.</param>
     public static void DeleteDirectory(string path, string displayName)
@@ -152,7 +156,7 @@ internal static partial class WindowsFiles
         int error = SetInformationByPath(from, RenameInfo, information);
         if (IsUnsupported(error)) { error = MoveFile(LongPath(from), target, ReplaceExisting) != 0 ? 0 : Marshal.GetHRForLastWin32Error(); }
 
-        // Windows reports "access denied" for a directory below which a file is open.
+        // Windows reports "access denied" for the rename of a directory that contains an open file.
         return error == WindowsErrors.AccessDenied && Directory.Exists(from) ? WindowsErrors.SharingViolation : error;
     });
 
@@ -165,7 +169,7 @@ internal static partial class WindowsFiles
         if (CreateHardLink(LongPath(linkPath), LongPath(existing), 0) == 0) { throw DiskExceptions.FromLinkError(Marshal.GetHRForLastWin32Error(), displayName); }
     }
 
-    /// <summary>Makes the names in a directory durable.</summary>
+    /// <summary>Makes the entries of a directory durable.</summary>
     /// <param name="path">The absolute path.</param>
     /// <param name="displayName">The name for error messages.</param>
     public static void SyncDirectory(string path, string displayName)
@@ -211,7 +215,7 @@ internal static partial class WindowsFiles
 
     private static SafeFileHandle Open(string path, uint access, uint mode, uint flags) => CreateFile(LongPath(path), access, ShareAll, 0, mode, flags, 0);
 
-    // This prefix allows a path of more than 260 characters.
+    // Adds the extended-length prefix, which allows a path of more than 260 characters.
     private static string LongPath(string path) =>
         path.StartsWith(@"\\?\", StringComparison.Ordinal) ? path
         : path.StartsWith(@"\\", StringComparison.Ordinal) ? @"\\?\UNC\" + path[2..]

@@ -1,9 +1,9 @@
 namespace Quorate.Node.Health;
 
 /// <summary>
-/// The clock of periodic background work. It coalesces timers: it shifts each one's first due time by up to half its
-/// delay, and by at most half a second, so that they expire together. An idle member then wakes its threads once for
-/// all of them.
+/// The clock for periodic background work. It coalesces timers: it shifts the first due time of each timer by up to
+/// half the timer's delay, and by at most half a second, so that timers expire together. An idle member then wakes its
+/// threads once for all these timers.
 /// </summary>
 internal sealed class CoalescingClock(MemberClock clock) : TimeProvider
 {

@@ -6,9 +6,9 @@ using Quorate.Storage.Wal;
 namespace Quorate.Node.Health;
 
 /// <summary>
-/// Stops the node when a file that it needs for a restart is missing. For some immutable files it also detects a
-/// replacement. <see cref="WalSegmentFile"/> checks the segment in use with every sync; this class checks the other
-/// files, also on an idle member.
+/// Stops the node when a file that the node needs for a restart is missing. For some immutable files, the monitor also
+/// detects that the file was replaced. <see cref="WalSegmentFile"/> checks the active log segment at every sync; this
+/// class checks the other files, even while the member is idle.
 /// </summary>
 /// <param name="root">The data directory.</param>
 /// <param name="core">Lists the files that the replicas need.</param>
@@ -19,15 +19,17 @@ internal sealed class DirectoryMonitor(string root, NodeCore core, WriteAheadLog
 {
     private const int FilesPerCheck = 256;
 
-    // A replaced file can be detected only if the original is open. Files beyond this limit are only checked for
-    // existence.
+    // The maximum number of files that the monitor keeps open. A replaced file can be detected only if the original is
+    // open. Files beyond this limit are only checked for existence.
     private readonly long _maxOpen = Platform.HasInodes ? Math.Clamp(OpenFiles.Limit() / 32, 0, 2048) : 0;
     private readonly Dictionary<RequiredFile, (SafeFileHandle File, OpenFileIdentity Name)> _openFiles = [];
     private readonly Lock _gate = new();
     private IEnumerator<RequiredFile>? _scan;
     private volatile bool _isDisposed;
 
-    /// <summary>Checks the log, and the next batch of the replicas' files. Called once a second.</summary>
+    /// <summary>
+    /// Checks the lock file, the log segments, and the next batch of the replicas' files. Called once a second.
+    /// </summary>
     public void Check()
     {
         lock (_gate)
@@ -43,14 +45,14 @@ internal sealed class DirectoryMonitor(string root, NodeCore core, WriteAheadLog
     public void Dispose()
     {
         _isDisposed = true;
-        if (!_gate.TryEnter(TimeSpan.FromSeconds(1))) { return; } // The disk hangs.
+        if (!_gate.TryEnter(TimeSpan.FromSeconds(1))) { return; } // A check is blocked on an unresponsive disk.
         Close(static _ => true);
         _scan?.Dispose();
         _gate.Exit();
     }
 
-    // The node stops requiring a file before it deletes it. A missing file therefore counts as lost only if it is still
-    // required after it was found missing.
+    // The node removes a file from its list of required files before it deletes the file. A missing file therefore
+    // counts as lost only if the file is still required after it was found missing.
     private string? FindLostFile()
     {
         if (OpenFileIdentity.IsMissing(FullPath(DataDirectoryLock.FileName))) { return DataDirectoryLock.FileName; }

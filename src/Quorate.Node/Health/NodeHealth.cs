@@ -5,19 +5,22 @@ using Quorate.Replication;
 
 namespace Quorate.Node.Health;
 
-/// <summary>Collects the problems of a node. It reads only memory, so it answers while the disk hangs.</summary>
+/// <summary>
+/// Collects the health problems of a node. It reads only in-memory state, so it responds even while the disk is
+/// unresponsive.
+/// </summary>
 internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor space, Supervisor tasks, INodeLog log)
 {
     // For each event loop: its iteration (turn) count at the last check, and the seconds since that count changed.
     private readonly (long Turns, int Seconds)[] _progress = new (long, int)[loops.All.Length];
-    // The longest time for which an event loop has made no progress. It counts checks instead of reading a clock, so a
-    // suspended process does not look stalled.
+    // The longest time, in seconds, for which any event loop has currently made no progress. The time is measured by
+    // counting checks instead of reading a clock, so a suspended process does not look stalled.
     private volatile int _secondsWithoutTurn;
 
-    /// <summary>The checks that the protocol servers (doors) have added.</summary>
+    /// <summary>The health checks that the protocol servers (doors) have added.</summary>
     public ConcurrentQueue<Func<IEnumerable<HealthProblem>>> DoorChecks { get; } = new();
 
-    /// <summary>Returns the current problems. Any thread.</summary>
+    /// <summary>Returns the current problems. Thread-safe.</summary>
     public List<HealthProblem> Problems()
     {
         var problems = new List<HealthProblem>();
@@ -50,7 +53,8 @@ internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor sp
     }
 
     /// <summary>
-    /// Checks that each event loop makes progress. A read from a hanging disk can block one. Called once a second.
+    /// Checks that each event loop makes progress. A read from an unresponsive disk can block a loop. Called once a
+    /// second.
     /// </summary>
     public void CheckLoops()
     {

@@ -4,20 +4,22 @@ namespace Quorate.Node.Health;
 
 /// <summary>The failures of one background task since the node started.</summary>
 /// <param name="Name">The task's name.</param>
-/// <param name="Count">How often it has failed.</param>
-/// <param name="LastError">The type of its last exception.</param>
-/// <param name="IsFailing">True until it has run for <see cref="Supervisor.RecoveryPeriod"/> without a failure.</param>
+/// <param name="Count">The number of times that the task has failed.</param>
+/// <param name="LastError">The type name of the task's last exception.</param>
+/// <param name="IsFailing">
+/// True until the task has run for <see cref="Supervisor.RecoveryPeriod"/> without a failure.
+/// </param>
 public sealed record TaskFailures(string Name, long Count, string LastError, bool IsFailing);
 
 /// <summary>
-/// Runs the background tasks of a server. It logs failures, restarts a failed task with exponential backoff, and
-/// reports the task to health checks and metrics. Thread-safe.
+/// Runs the background tasks of a server. The supervisor logs failures, restarts a failed task with exponential
+/// backoff, and reports failing tasks to health checks and metrics. Thread-safe.
 /// </summary>
 /// <remarks>
 /// The threads that own the log, the replicas and the peer links are not restarted, because their state cannot be
-/// trusted after a failure. They end the node with a <see cref="FatalError"/>.
+/// trusted after a failure. A failure on such a thread stops the node with a <see cref="FatalError"/>.
 /// </remarks>
-/// <param name="log">Receives the failures, at most one per task every ten seconds.</param>
+/// <param name="log">Receives a message for each failure, limited to one message per task every ten seconds.</param>
 /// <param name="time">The clock for backoffs and periodic actions.</param>
 public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
 {
@@ -56,7 +58,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
 
     /// <summary>Runs a task, starting on the calling thread, until it returns or is cancelled.</summary>
     /// <param name="name">A stable name in kebab-case, which becomes a label of a metric.</param>
-    /// <param name="work">The task. It is called again after each exception.</param>
+    /// <param name="work">The task's function, which is called again after each exception.</param>
     /// <param name="stop">The token that cancels the task.</param>
     public async Task RunAsync(string name, Func<Task> work, CancellationToken stop = default)
     {
@@ -81,10 +83,10 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
         while (!stop.IsCancellationRequested && !_isDisposed);
     }
 
-    /// <summary>Calls an action periodically on the thread pool, until the result is disposed of.</summary>
-    /// <param name="name">As for <see cref="RunAsync"/>.</param>
+    /// <summary>Calls an action periodically on the thread pool, until the returned object is disposed of.</summary>
+    /// <param name="name">The task's name, as in <see cref="RunAsync"/>.</param>
     /// <param name="period">The time between two calls. Calls never overlap.</param>
-    /// <param name="action">The action. A call may still be running after the disposal.</param>
+    /// <param name="action">The action. A call may still be running after the returned object is disposed of.</param>
     public IDisposable Every(string name, TimeSpan period, Action action)
     {
         var timer = new PeriodicTimer(period, time is MemberClock member ? member.Coalescing : time);
@@ -96,10 +98,10 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
     }
 
     /// <summary>Logs and counts a failure of a task that handles its own retries.</summary>
-    /// <param name="name">As for <see cref="RunAsync"/>.</param>
+    /// <param name="name">The task's name, as in <see cref="RunAsync"/>.</param>
     /// <param name="failure">The exception.</param>
     /// <param name="subject">What the task was working on, for the log.</param>
-    /// <returns>How long the task should wait before it repeats that work.</returns>
+    /// <returns>How long the task should wait before it retries.</returns>
     public TimeSpan Report(string name, Exception failure, string subject = "-")
     {
         ArgumentNullException.ThrowIfNull(failure);
@@ -118,7 +120,7 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
         }
         catch (OutOfMemoryException)
         {
-            // The task must be restarted even if there is no memory for the report.
+            // The task must be restarted even if there is not enough memory to log the failure.
         }
 
         return backoff;
@@ -126,7 +128,8 @@ public sealed class Supervisor(INodeLog log, TimeProvider time) : IDisposable
 
     /// <summary>Stops restarting tasks.</summary>
     /// <remarks>
-    /// A stopping node cancels the calls that tasks make to it, so a cancellation no longer counts as a failure.
+    /// A stopping node cancels the calls that tasks make to the node, so after disposal a cancellation no longer counts
+    /// as a failure.
     /// </remarks>
     public void Dispose() => _isDisposed = true;
 

@@ -8,16 +8,16 @@ public enum LogSeverity
     /// <summary>A normal change of state.</summary>
     Info,
 
-    /// <summary>An operator should look at it eventually.</summary>
+    /// <summary>A condition that an operator should investigate, but not urgently.</summary>
     Warning,
 
-    /// <summary>An operator should look at it now.</summary>
+    /// <summary>A condition that needs an operator's immediate attention.</summary>
     Error,
 }
 
 /// <summary>One field of a log message.</summary>
 /// <param name="Key">A short, stable name in kebab-case.</param>
-/// <param name="Value">Any text. The log quotes and escapes it.</param>
+/// <param name="Value">Any text. The log quotes and escapes the value.</param>
 public readonly record struct LogField(string Key, string Value)
 {
     /// <summary>Creates a field with a number, formatted in the invariant culture.</summary>
@@ -28,13 +28,14 @@ public readonly record struct LogField(string Key, string Value)
 }
 
 /// <summary>
-/// Receives one log message for each change of state. It is thread-safe, never throws, and never blocks on its output.
+/// Receives one log message for each change of state. An implementation is thread-safe, never throws, and never blocks
+/// on its output.
 /// </summary>
 public interface INodeLog
 {
     /// <summary>Writes a message.</summary>
     /// <param name="severity">The severity.</param>
-    /// <param name="name">The event's name. It is in kebab-case and stable, so that tools can count it.</param>
+    /// <param name="name">The event's name, in kebab-case. The name is stable, so that tools can count events.</param>
     /// <param name="fields">The details, which must never include secrets or stored values.</param>
     void Write(LogSeverity severity, string name, params ReadOnlySpan<LogField> fields);
 }
@@ -42,7 +43,7 @@ public interface INodeLog
 /// <summary>A log that discards all messages.</summary>
 public sealed class NoLog : INodeLog
 {
-    /// <summary>The one instance.</summary>
+    /// <summary>The shared instance.</summary>
     public static readonly NoLog Instance = new();
 
     /// <inheritdoc/>

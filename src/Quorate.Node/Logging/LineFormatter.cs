@@ -14,7 +14,7 @@ internal sealed class LineFormatter
     private readonly TimeProvider _clock;
 
     /// <param name="format">The format of the lines.</param>
-    /// <param name="clock">The source of their timestamps.</param>
+    /// <param name="clock">The source of the lines' timestamps.</param>
     public LineFormatter(LogFormat format, TimeProvider clock)
     {
         _format = format;
@@ -52,7 +52,8 @@ internal sealed class LineFormatter
         return line.Append('\n').ToString();
     }
 
-    // etcd's log lines begin with a sentence. Most events here have only a name, which then serves as that sentence.
+    // Each of etcd's log lines has a human-readable message. Most Quorate events have no message field, so the event's
+    // name serves as the message.
     private static string Message(string name, ReadOnlySpan<LogField> fields)
     {
         foreach (LogField field in fields)
@@ -83,7 +84,7 @@ internal sealed class LineFormatter
         else { line.Append('"').Append(EscapeControls(field.Value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal))).Append('"'); }
     }
 
-    // Control characters are escaped, so that a remote party cannot forge a line.
+    // Control characters are escaped, so that a remote party cannot forge a log line.
     private static string EscapeControls(string text)
     {
         if (!HasControl(text)) { return text; }

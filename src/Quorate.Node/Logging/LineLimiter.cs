@@ -1,10 +1,12 @@
 namespace Quorate.Node.Logging;
 
-/// <summary>Limits log lines that a remote party can cause to one per key and interval. Thread-safe.</summary>
+/// <summary>
+/// Rate-limits log lines that a remote party can trigger, to one line per key in each interval. Thread-safe.
+/// </summary>
 public sealed class LineLimiter
 {
-    // A key names an event and a configured peer, and must not contain text from a remote party. This limit only guards
-    // against a bug.
+    // A key names an event and a configured peer, and must not contain text from a remote party. The number of keys is
+    // therefore small, and this limit only guards against a bug.
     private const int MaxKeys = 1000;
 
     private readonly Lock _gate = new();
@@ -17,9 +19,11 @@ public sealed class LineLimiter
 
     internal MemberClock Clock { get; init; } = MemberClock.Real;
 
-    /// <summary>True if a line of this key may be written now.</summary>
+    /// <summary>True if a line with this key may be written now.</summary>
     /// <param name="key">The event and its subject.</param>
-    /// <param name="suppressed">The number of lines with this key that were suppressed since the last one.</param>
+    /// <param name="suppressed">
+    /// The number of lines with this key that were suppressed since the last written line.
+    /// </param>
     public bool MayWrite(string key, out long suppressed)
     {
         long now = Clock.GetTimestamp();

@@ -19,8 +19,9 @@ public enum LogFormat
 }
 
 /// <summary>
-/// Writes log lines to streams, such as standard error or files, on its own thread, so that a blocked stream blocks no
-/// caller. While <see cref="MaxWaiting"/> lines are queued, new ones are dropped and counted.
+/// Writes log lines to streams, such as standard error or files. The writes happen on a dedicated thread, so that a
+/// blocked stream does not block callers. While <see cref="MaxWaiting"/> lines are queued, new lines are dropped and
+/// counted.
 /// </summary>
 public sealed class LineLog : INodeLog, IDisposable
 {
@@ -40,14 +41,14 @@ public sealed class LineLog : INodeLog, IDisposable
     /// <summary>Starts a log.</summary>
     /// <param name="stream">The destination, which the log does not close.</param>
     /// <param name="format">The format of the lines.</param>
-    /// <param name="clock">The source of their timestamps.</param>
+    /// <param name="clock">The source of the lines' timestamps.</param>
     public LineLog(Stream stream, LogFormat format, TimeProvider? clock = null)
         : this([stream], format, LogSeverity.Info, clock)
     {
     }
 
     /// <summary>Starts a log.</summary>
-    /// <param name="streams">The destinations, which the log does not close. Each gets every line.</param>
+    /// <param name="streams">The destinations, which the log does not close. Every line goes to each stream.</param>
     /// <param name="format">The format of the lines.</param>
     /// <param name="minSeverity">The minimum severity that is written.</param>
     /// <param name="clock">The source of the timestamps.</param>
@@ -79,7 +80,9 @@ public sealed class LineLog : INodeLog, IDisposable
         }
     }
 
-    /// <summary>Waits until all lines are written or the timeout passes. Call it before the process exits.</summary>
+    /// <summary>
+    /// Waits until all lines are written or the timeout expires. Call this method before the process exits.
+    /// </summary>
     /// <param name="timeout">The maximum wait.</param>
     public void Flush(TimeSpan timeout)
     {
@@ -94,7 +97,7 @@ public sealed class LineLog : INodeLog, IDisposable
         }
     }
 
-    /// <summary>Waits up to a second for the queued lines to be written, and lets the thread end.</summary>
+    /// <summary>Waits up to a second for the queued lines to be written, and then stops the writer thread.</summary>
     public void Dispose()
     {
         Flush(TimeSpan.FromSeconds(1));

@@ -3,20 +3,21 @@ using Quorate.Core;
 namespace Quorate.Node.Loop;
 
 // Records when a shard's latest entries were appended, synced, committed and applied on this node. The timestamps are
-// in a ring buffer, which grows when many entries are uncommitted, and when a caller first asks for the times of an
-// entry. Only the shard's event loop uses it.
+// in a ring buffer, which grows when many entries are uncommitted, and when a caller first queries the timestamps of an
+// entry. Only the shard's event loop uses this class.
 internal sealed class EntryTimes
 {
     public const int MaxInFlight = 1024;
 
-    // The ring's size once it is queried: half a second of a busy shard, in 128 KiB.
+    // The capacity of the ring after the first query. It holds half a second of a busy shard's entries, in 128 KiB.
     public const int QueriedCapacity = 4096;
 
-    // The length is a power of two. The ring has the stamps of the last entries up to _appended, at index modulo
-    // length.
+    // The length is a power of two. The ring holds the timestamps of the most recent entries up to _appended. Each
+    // entry is stored at its log index modulo the length.
     private Stamps[] _ring = new Stamps[16];
 
-    // The last index that was stamped at each stage. A truncation lowers the first two, and the others never fall.
+    // The last log index that has a timestamp for each stage. A log truncation lowers _appended and _synced. _committed
+    // and _applied never decrease.
     private ulong _appended;
     private ulong _synced;
     private ulong _committed;
@@ -44,7 +45,8 @@ internal sealed class EntryTimes
 
     public void Applied(long now, LogIndex index)
     {
-        ulong last = Math.Min(index.Value, _appended); // Entries that a snapshot covers were never appended here.
+        // Entries that were installed by a snapshot were never appended on this node.
+        ulong last = Math.Min(index.Value, _appended);
         for (ulong i = FirstInRing(_applied, last); i <= last; i++) { At(i).Applied = now; }
         _applied = Math.Max(_applied, last);
     }
@@ -58,7 +60,8 @@ internal sealed class EntryTimes
     public Stamps StampsOf(LogIndex entry) =>
         entry != LogIndex.Zero && entry.Value <= _appended && _appended - entry.Value < (ulong)_ring.Length ? At(entry.Value) : default;
 
-    // Returns the first index after `previous` that fits into the ring. A snapshot may skip millions of indexes.
+    // Returns the first index after `previous` that is still in the ring when the ring ends at `last`. This bounds the
+    // callers' loops, because a snapshot may skip millions of indexes.
     private ulong FirstInRing(ulong previous, ulong last) => Math.Max(previous + 1, last >= (ulong)_ring.Length ? last - (ulong)_ring.Length + 1 : 1);
 
     private ref Stamps At(ulong index) => ref _ring[index & (ulong)(_ring.Length - 1)];

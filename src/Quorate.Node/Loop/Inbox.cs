@@ -15,46 +15,49 @@ internal enum InboxKind : byte
 }
 
 /// <summary>A work item for an event loop. It is a struct, so that posting allocates nothing.</summary>
-/// <param name="Kind">Decides which of the other fields are used.</param>
-/// <param name="Subject">The request, link, batch, job, action or call.</param>
-/// <param name="Detail">The connection of a frame, or the failure of a job.</param>
-/// <param name="Frame">A peer's frame.</param>
+/// <param name="Kind">The type of the item, which determines the fields that are used.</param>
+/// <param name="Subject">The request, peer link, log batch, job, action or call.</param>
+/// <param name="Detail">The connection on which a frame arrived, or the exception of a failed job.</param>
+/// <param name="Frame">The frame that a peer sent.</param>
 /// <param name="Share">
-/// This loop's share of the frame's bytes, which it returns to the link's receive limit afterwards.
+/// This loop's share of the frame's bytes. After the loop has handled the frame, it releases these bytes from the
+/// link's limit on buffered input.
 /// </param>
 internal readonly record struct InboxItem(
     InboxKind Kind, object? Subject = null, object? Detail = null, ReadOnlyMemory<byte> Frame = default, int Share = 0);
 
 /// <summary>
-/// The work queue of one event loop. Any thread may post, and each iteration of the loop (a turn) takes all items at
-/// once. The inbox also decides which thread runs the loop: its own thread (the owner), or a posting thread that claims
-/// the idle loop and runs the turn inline, which saves a wake-up. A loop can also be paused, so that loop 0 (the system
-/// loop) can access its replicas. No thread runs it then.
+/// The work queue of one event loop. Any thread may post items, and each iteration of the loop (a turn) takes all items
+/// at once. The inbox also decides which thread runs the loop: either the loop's own thread (the owner), or a posting
+/// thread that claims the idle loop and runs the turn inline, which saves a thread wake-up. A loop can also be paused,
+/// so that loop 0 (the system loop) can access the paused loop's replicas. No thread runs a paused loop.
 /// </summary>
 /// <remarks>
-/// Requests are limited here, and frames by their links. All other items are limited by what the loop has started.
+/// The inbox limits the number and size of queued requests. Each peer link limits its own frames. All other items are
+/// bounded by the amount of work that the loop has started.
 /// </remarks>
 internal sealed class Inbox(int maxRequests, long maxRequestBytes)
 {
     private const int SmallBytes = 4096;
-    private const int MaxInlineBytes = 32 * 1024; // An entry with about a hundred small writes.
+    private const int MaxInlineBytes = 32 * 1024; // The size of a log entry with about a hundred small writes.
 
     private readonly object _gate = new();
     private readonly InboxLimits _limits = new(maxRequests, maxRequestBytes);
 
-    // Posts append to _incoming, which has _count items. The current turn reads _taken, which has _takenCount.
+    // Posts append to _incoming, which has _count items. The current turn reads _taken, which has _takenCount items.
     private InboxItem[] _incoming = new InboxItem[256];
     private InboxItem[] _taken = new InboxItem[256];
     private int _count;
     private int _takenCount;
 
     // Invariant: at most one thread runs the loop, so _ownerRuns and _runsInline are never both true. Another thread
-    // can claim the loop only while _ownerSleeps, and the owner waits in Take until that claim has ended.
+    // can claim the loop only while _ownerSleeps is true, and the owner waits in Take until that claim has ended.
     private bool _ownerRuns;
     private bool _runsInline;
     private bool _ownerSleeps; // The owner waits in Take for items, and no post has woken it yet.
-    private bool _isOwnerNeeded; // The owner must run the next turn, so no other thread may claim it.
-    private bool _mustPause; // From TryPause until Resume. No turn begins meanwhile, unless _needsTurnAfterPause.
+    private bool _isOwnerNeeded; // The owner must run the next turn, so no other thread may claim the loop.
+    // True from TryPause until Resume. No turn begins in that time, unless _needsTurnAfterPause is true.
+    private bool _mustPause;
     private bool _needsTurnAfterPause; // The loop gets one turn after each pause, so repeated pauses cannot starve it.
     private bool _mustNotifyPaused; // TryPause has failed, and OnPaused has not been called yet.
     private volatile bool _isClosed; // Never becomes false again.
@@ -62,15 +65,17 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     /// <summary>Maps a shard to the first shard of its keyspace.</summary>
     public Func<ShardId, ShardId> KeyspaceOf { get; init; } = static shard => shard;
 
-    /// <summary>Called at the end of the turn that made <see cref="TryPause"/> fail.</summary>
+    /// <summary>
+    /// Called after <see cref="TryPause"/> has failed, once the current turn has ended and the loop has paused.
+    /// </summary>
     public Action? OnPaused { get; init; }
 
-    /// <summary>False if only the loop's own thread may run it.</summary>
+    /// <summary>False if only the loop's own thread may run the loop.</summary>
     public bool AllowsInlineTurns { get; init; } = true;
 
     public bool IsClosed => _isClosed;
 
-    /// <summary>The requests that were posted so far.</summary>
+    /// <summary>The number of requests that were posted so far.</summary>
     public long Requests { get; private set; }
 
     public (int Requests, long Bytes) Waiting
@@ -78,19 +83,26 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         get { lock (_gate) { return _limits.Waiting; } }
     }
 
-    /// <summary>True if the inline thread can handle the waiting items sooner than the owner would wake up.</summary>
+    /// <summary>
+    /// True if the thread that is running the loop inline should also handle the queued items, because that is faster
+    /// than waking the owner.
+    /// </summary>
     public bool HasFewItems
     {
         get { lock (_gate) { return !_mustPause
             && (_count is 1 or 2 || (_count > 0 && DoorThread.AllowsInlineWork)); } }
     }
 
-    /// <summary>Posts a request. Returns null, or the reason why it is refused.</summary>
+    /// <summary>
+    /// Posts a request. Returns null if the request is accepted, and otherwise the reason for the rejection.
+    /// </summary>
     /// <param name="item">The request.</param>
-    /// <param name="shard">Its shard.</param>
-    /// <param name="commandBytes">The size of its command.</param>
+    /// <param name="shard">The shard of the request.</param>
+    /// <param name="commandBytes">The size of the request's command.</param>
     /// <param name="runsInline">True if the caller must run a turn, and then call <see cref="EndInline"/>.</param>
-    /// <param name="isDeferred">True if the caller will call <see cref="ClaimOrWake"/> instead.</param>
+    /// <param name="isDeferred">
+    /// True to post without waking the loop. The caller must then call <see cref="ClaimOrWake"/>.
+    /// </param>
     public RequestOutcome? PostRequest(
         in InboxItem item, ShardId shard, int commandBytes, out bool runsInline, bool isDeferred = false)
     {
@@ -106,7 +118,9 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    /// <summary>Posts proposals so that one turn takes all of them, and refuses those that do not fit.</summary>
+    /// <summary>
+    /// Posts proposals atomically, so that one turn takes all of them. Rejects the proposals that exceed the limits.
+    /// </summary>
     public void PostProposals(List<PendingProposal> proposals)
     {
         List<PendingProposal>? refused = null;
@@ -129,7 +143,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         foreach (PendingProposal proposal in refused) { proposal.Refuse(refusal); }
     }
 
-    /// <summary>Posts an item that must not be refused. Returns false if the loop has ended.</summary>
+    /// <summary>Posts an item that is not subject to the limits. Returns false if the loop has ended.</summary>
     public bool Post(in InboxItem item)
     {
         lock (_gate)
@@ -140,10 +154,10 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     }
 
     /// <summary>
-    /// Posts this loop's durable log batches, and returns true if the caller must run the turn. The sync thread runs it
-    /// only for a small batch, because it should sync the next ones while a large one is applied. The size limit is
-    /// higher if <paramref name="isSyncIdle"/> is true, which means that no batch waits for an fsync and the member has
-    /// peers. The turn then often only sends an acknowledgement.
+    /// Posts this loop's durable log batches, and returns true if the caller must run the turn inline. The sync thread
+    /// runs the turn only for a small batch, because it should sync the next batches while a large batch is applied.
+    /// The size limit is higher if <paramref name="isSyncIdle"/> is true, which means that no batch waits for an fsync
+    /// and the member has peers. In that case the turn often only sends an acknowledgement.
     /// </summary>
     public bool PostPersisted(List<LogBatch> batches, int loop, bool mayInline, bool isDeferred, bool isSyncIdle)
     {
@@ -166,7 +180,8 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     }
 
     /// <summary>
-    /// Posts a peer's frame. Returns true if the caller must run the turn inline. That happens only for small frames.
+    /// Posts a peer's frame. Returns true if the caller must run the turn inline, which happens only for a frame of at
+    /// most <see cref="MaxInlineBytes"/>.
     /// </summary>
     public bool PostFrame(in InboxItem item, bool mayInline)
     {
@@ -180,8 +195,8 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     }
 
     /// <summary>
-    /// Call it after posts that did not wake the loop. Returns true if the caller must run the turn, and otherwise
-    /// wakes the loop if items are waiting.
+    /// Must be called after posts that did not wake the loop. Returns true if the caller must run the turn inline.
+    /// Otherwise wakes the owner if items are queued.
     /// </summary>
     public bool ClaimOrWake(bool mayInline)
     {
@@ -194,7 +209,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    /// <summary>Takes all waiting items. Only the thread that has claimed the loop may call it.</summary>
+    /// <summary>Takes all queued items. Only the thread that has claimed the loop may call this method.</summary>
     public ReadOnlySpan<InboxItem> TakeInline()
     {
         lock (_gate)
@@ -218,8 +233,8 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     }
 
     /// <summary>
-    /// Takes all waiting items in order, after waiting up to the timeout if there are none. Only the loop's thread
-    /// calls it. The result is valid until items are taken again.
+    /// Takes all queued items in order. If there are none, first waits up to the timeout. Only the owner calls this
+    /// method. The result is valid until items are taken again.
     /// </summary>
     public ReadOnlySpan<InboxItem> Take(int timeoutMilliseconds)
     {
@@ -235,7 +250,9 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
                     Monitor.Wait(_gate, timeoutMilliseconds);
                     _ownerSleeps = false;
                 }
-                while (_runsInline && !_isClosed); // An inline turn runs the due ticks too.
+
+                // An inline turn also runs the Raft ticks that are due, so the owner can keep sleeping.
+                while (_runsInline && !_isClosed);
             }
 
             while (_runsInline || (_mustPause && !_needsTurnAfterPause)) { Monitor.Wait(_gate); }
@@ -244,7 +261,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    /// <summary>Marks the loop's thread as running before its first <see cref="Take"/>.</summary>
+    /// <summary>Marks the owner as running before its first call of <see cref="Take"/>.</summary>
     public void MarkRunning()
     {
         lock (_gate) { _ownerRuns = true; }
@@ -261,7 +278,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    /// <summary>Ends a pause, and lets the loop's thread run a turn.</summary>
+    /// <summary>Ends a pause, and lets the owner run a turn.</summary>
     public void Resume()
     {
         lock (_gate)
@@ -271,7 +288,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    /// <summary>Refuses all further items, and wakes the loop.</summary>
+    /// <summary>Rejects all further items, and wakes the owner.</summary>
     public void Close()
     {
         lock (_gate)
@@ -281,8 +298,8 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         }
     }
 
-    // OnPaused posts to the system loop's inbox while this lock is held. The system loop never pauses, so the locks are
-    // never taken in the opposite order.
+    // OnPaused posts to the system loop's inbox while this inbox's lock is held. The system loop never pauses, so the
+    // two locks are never taken in the opposite order.
     private void NotifyIfPaused()
     {
         if (!_mustNotifyPaused) { return; }
@@ -302,7 +319,8 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
         return _taken.AsSpan(0, _takenCount);
     }
 
-    // Claims the loop only if it sleeps with an empty inbox. That saves a wake-up and overtakes no item.
+    // Claims the loop only if the owner is asleep and the inbox is empty. Running inline then saves a wake-up, and
+    // cannot overtake an earlier item.
     private bool TryClaimIfEmpty() => _count == 0 && TryClaimLoop();
 
     private bool TryClaimLoop()

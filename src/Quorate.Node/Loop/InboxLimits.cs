@@ -5,9 +5,9 @@ namespace Quorate.Node.Loop;
 
 /// <summary>
 /// Limits the requests that wait in an event loop's queue (its inbox). The system shards (the cluster's metadata and
-/// the keyspace <c>default</c>) have one budget, and all other shards share a second one. The last quarter of the
-/// second budget is a reserve. There, each keyspace may use only a sixteenth of the budget, so that one keyspace cannot
-/// lock out the others.
+/// the keyspace <c>default</c>) have one budget, and all other shards share a second budget. The last quarter of the
+/// second budget is a reserve. Each keyspace's use of the reserve is limited to a sixteenth of the whole second budget,
+/// so that one keyspace cannot starve the other keyspaces.
 /// </summary>
 internal sealed class InboxLimits(int maxRequests, long maxBytes)
 {
@@ -20,7 +20,9 @@ internal sealed class InboxLimits(int maxRequests, long maxBytes)
 
     public (int Requests, long Bytes) Waiting => (_system.Requests + _data.Requests, _system.Bytes + _data.Bytes);
 
-    /// <summary>Counts a request, unless there is no room for it.</summary>
+    /// <summary>
+    /// Counts a request against its budget. Returns false, and counts nothing, if the request exceeds a limit.
+    /// </summary>
     public bool TryAdd(ShardId shard, int commandBytes, Func<ShardId, ShardId> keyspaceOf)
     {
         long bytes = RequestOverheadBytes + (long)commandBytes;
@@ -48,7 +50,7 @@ internal sealed class InboxLimits(int maxRequests, long maxBytes)
 
     private readonly record struct Usage(int Requests, long Bytes)
     {
-        // The first request always fits, so that no limit makes a large command impossible.
+        // The first request always fits, so that a command that is larger than the byte limit can still be admitted.
         public bool Fits(long bytes, int maxRequests, long maxBytes) =>
             Requests == 0 || (Requests < maxRequests && Bytes + bytes <= maxBytes);
 

@@ -1,21 +1,23 @@
 namespace Quorate.Node.Loop;
 
 /*
- * Chooses the thread that runs the continuation of a completed request, if its caller only writes a reply
- * (DoorThread.Caller).
+ * Chooses the thread that runs the continuation of a completed request, for callers whose continuation only writes a
+ * reply (DoorThread.Caller). This file calls such a continuation a reply.
  *
- * A thread may run an iteration (a turn) of an event loop inline, in place of the loop's own thread. It then keeps such
- * continuations, and runs them after it has released the loop, so no other thread need wake up. A protocol server's
- * (door's) thread keeps up to 64, because its job is to serve clients. Any other thread keeps only the first, and the
- * thread pool runs the rest in parallel. If one of those other threads completes several writes, all their replies go
- * to the pool in groups. A group is one work item of up to 32 replies.
+ * A thread may run an iteration (a turn) of an event loop inline, in place of the loop's own thread. That thread then
+ * keeps the replies of the turn, and runs them after it has released the loop, so that no other thread needs to wake
+ * up. A protocol server thread keeps up to 64 replies, because its job is to serve clients. Any other thread keeps only
+ * the first reply, and the thread pool runs the rest in parallel. If such a thread completes several writes, all
+ * replies to those writes go to the thread pool in groups. A group is one work item of up to 32 replies.
  *
- * A reply may have to read from the disk, and a peer's reader or the sync thread should not wait for that. After one
- * such wait, the thread pool runs the read replies in place of these threads for one second.
+ * A reply to a read may have to wait for the disk, and neither a thread that receives from a peer nor the sync thread
+ * should block in that way. After a reply has waited for the disk, these threads therefore leave replies to reads to
+ * the thread pool for one second.
  */
 internal static class InlineReplies
 {
-    private const int MaxOnDoorThread = 64; // Further replies go to the thread pool, which writes them in parallel.
+    // The replies that a protocol server thread may keep. The thread pool writes further replies in parallel.
+    private const int MaxOnDoorThread = 64;
     private const int GroupSize = 32;
     private const long CooldownMilliseconds = 1000;
 
@@ -44,23 +46,25 @@ internal static class InlineReplies
     [ThreadStatic]
     private static bool _isInTurn;
 
-    // The group of write replies that the current turn is filling.
+    // The group of write replies to which the current turn is adding.
     [ThreadStatic]
     private static Group? _group;
 
     [ThreadStatic]
-    // This is not a protocol server's thread, and it has kept one reply, to a write.
+    // True if this thread is not a protocol server thread, and the one reply that it has kept is the reply to a write.
     private static bool _hasKeptWriteReply;
 
-    // The replies that this thread has yet to write go to the pool, so that they do not wait for the turn.
+    // Starts inline turns on this thread. Any replies that this thread has not written yet go to the thread pool, so
+    // that they do not wait for the turns.
     public static void BeginInline()
     {
         PassToPool();
         _isRunningInline = true;
     }
 
-    // Returns true if this thread keeps the reply, which EndInline then runs. `mayRead` says that the reply reads a
-    // view. `readsDisk` says that it will probably wait for the disk, so it is not queued behind other replies.
+    // Returns true if this thread keeps the reply, which EndInline then runs. `mayRead` is true if the reply reads from
+    // a view of the store. `readsDisk` is true if the reply will probably wait for the disk; such a reply is not queued
+    // behind other replies.
     public static bool TryKeep(IThreadPoolWorkItem completed, bool mayRead, bool readsDisk = false)
     {
         if (!_isRunningInline) { return false; }
@@ -68,8 +72,8 @@ internal static class InlineReplies
         bool mayGroup = !mayRead && !DoorThread.AllowsInlineWork && _isInTurn;
         if (mayGroup && _hasKeptWriteReply)
         {
-            // The kept reply joins the group too. If it were sent earlier, its client's next write would not be batched
-            // with the others into one log entry.
+            // The kept reply joins the group too. If that reply were sent before the group, its client's next write
+            // would not be batched into one log entry with the next writes of the other clients.
             _hasKeptWriteReply = false;
             TryGroup(kept[0]);
             kept.Clear();
@@ -87,7 +91,7 @@ internal static class InlineReplies
     {
         (_isRunningInline, _hasKeptWriteReply) = (false, false);
         if (_keptReplies is not { Count: > 0 } completed) { return; }
-        // A caller that gets its reply may send a request at once, and so reenter this method.
+        // A caller that receives its reply may immediately send a request, and thus reenter this method.
         _keptReplies = _spareList;
         _spareList = null;
         RunReplies(completed);
@@ -96,7 +100,8 @@ internal static class InlineReplies
 
     public static void BeginTurn() => _isInTurn = true;
 
-    // Returns true if the reply to a write joins a group of this turn. One pool thread wakes up for the whole group.
+    // Adds the reply to a write to the current group, and returns true, if this thread is in a turn. Only one pool
+    // thread wakes up for the whole group.
     public static bool TryGroup(IThreadPoolWorkItem completed)
     {
         if (!_isInTurn) { return false; }
@@ -112,14 +117,15 @@ internal static class InlineReplies
         QueueGroup();
     }
 
-    // Returns true if this thread will run the send after its current replies, so that they share one system call.
+    // Returns true if this thread will run the socket send after its current replies, so that those replies share one
+    // system call.
     public static bool TryRunAfterReplies(IThreadPoolWorkItem send)
     {
         _running?.Add(send);
         return _running is not null;
     }
 
-    // The thread is about to wait for the disk, so it passes its remaining replies to the pool.
+    // Called when this thread is about to wait for the disk. Passes the remaining replies to the thread pool.
     public static void OnBlocking()
     {
         if (_running is null) { return; }
@@ -139,7 +145,7 @@ internal static class InlineReplies
         _group = null;
     }
 
-    // This is reentrant: a caller that gets its reply may send its next request, and run a turn.
+    // This method is reentrant: a caller that receives its reply may send its next request, and run a turn.
     private static void RunReplies(List<IThreadPoolWorkItem> completed)
     {
         (IInlineCaller?, List<IThreadPoolWorkItem>?, int) outer = (DoorThread.Caller, _running, _next);

@@ -5,9 +5,9 @@ namespace Quorate.Node.Loop;
 
 /*
  * Schedules background jobs (flushes, compactions and snapshot files) on `threads` + 1 threads. Jobs of the system
- * shards (the cluster's metadata and the keyspace `default`) go first. The other keyspaces are served round-robin, on
- * at most `threads` threads. If that is more than one, their compactions leave one of them free for flushes. Not
- * thread-safe.
+ * shards (the cluster's metadata and the keyspace `default`) have priority. The jobs of the other keyspaces are served
+ * round-robin, on at most `threads` threads. If `threads` is greater than 1, the compactions of those keyspaces use at
+ * most `threads` - 1 threads, which leaves one thread for flushes. Not thread-safe.
  */
 internal sealed class JobQueue(int threads)
 {
@@ -18,7 +18,8 @@ internal sealed class JobQueue(int threads)
 
     public int Waiting { get; private set; }
 
-    // Invariant: the sum of the lanes' running jobs. Those of _jobs and _compactions are at most `threads` together.
+    // Invariant: Running is the sum of Running over all four lanes, and _jobs.Running + _compactions.Running is at most
+    // `threads`.
     public int Running { get; private set; }
 
     public void Add(NodeJob job)
@@ -27,7 +28,7 @@ internal sealed class JobQueue(int threads)
         Waiting++;
     }
 
-    // Returns the job for a free thread, or null if none may start now.
+    // Returns the next job for an idle thread, or null if no job may start now.
     public NodeJob? Take()
     {
         bool hasRoom = _jobs.Running + _compactions.Running < threads;
@@ -52,7 +53,7 @@ internal sealed class JobQueue(int threads)
             ? (job.IsCompaction ? _systemCompactions : _systemJobs)
             : (job.IsCompaction ? _compactions : _jobs);
 
-    // One class of jobs. It serves keyspaces round-robin, and each keyspace's jobs in FIFO order.
+    // A queue for one class of jobs. It serves keyspaces round-robin, and each keyspace's jobs in FIFO order.
     private sealed class Lane
     {
         private readonly Dictionary<ShardId, Queue<NodeJob>> _byKeyspace = [];

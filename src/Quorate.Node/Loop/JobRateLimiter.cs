@@ -2,8 +2,9 @@ namespace Quorate.Node.Loop;
 
 /*
  * A rate limiter for the writes of compactions, like RocksDB's RateLimiter. A thread runs a job through Run, and each
- * file write on that thread then waits in Acquire. The job that preallocates log segments is limited too. Flushes and
- * the log's own writes are never limited.
+ * file write on that thread then waits in Acquire. The job that preallocates log segments is rate-limited too. Flushes
+ * and appends to the log are never rate-limited. The rate is recomputed from a new sample of measurements at most once
+ * every PeriodMilliseconds.
  */
 internal sealed class JobRateLimiter : IDisposable
 {
@@ -18,10 +19,10 @@ internal sealed class JobRateLimiter : IDisposable
     private readonly LatencyCounter _syncs;
     // Returns how far flushes and compactions are behind; see RateSample.Pressure.
     private readonly Func<int> _pressure;
-    // The count and total ticks of the log's fsyncs at the last sample.
+    // The number of the log's fsyncs and their total duration in TimeSpan ticks, as of the last sample.
     private readonly long[] _lastSyncs = new long[2];
     private long _sampledAt;
-    private long _bytes; // Written since the last sample.
+    private long _bytes; // The bytes written since the last sample.
     private long _rate = RateTuner.Unlimited;
     private double _nextWriteAt; // When the next write may begin, in seconds on Clock.
     private long _waitedTicks;
@@ -35,22 +36,23 @@ internal sealed class JobRateLimiter : IDisposable
         IsLimiting = target > TimeSpan.Zero;
     }
 
-    // The limiter of the job that this thread runs; null if its writes are not limited.
+    // The limiter of the job that this thread is running, or null if this thread's writes are not limited.
     public static JobRateLimiter? Current => _current;
 
     public bool IsLimiting { get; }
 
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
-    // Waits like Monitor.Wait, with a timeout in milliseconds on Clock. Tests replace it.
+    // Waits like Monitor.Wait, with a timeout in milliseconds on Clock. Tests replace this function.
     public Func<object, int, bool> Wait { get; init; } = Monitor.Wait;
 
-    // The bytes per second that compactions may write now. It is reported as unlimited while none is writing.
+    // The bytes per second that compactions may write now. The rate is reported as unlimited while no compaction is
+    // writing.
     public long Rate => Milliseconds - Volatile.Read(ref _sampledAt) < IdleMilliseconds
         ? Volatile.Read(ref _rate)
         : RateTuner.Unlimited;
 
-    // The total time that writers have waited here.
+    // The total time that writers have waited in Acquire.
     public TimeSpan TotalWaitTime => new(Volatile.Read(ref _waitedTicks));
 
     private long Milliseconds => (long)Clock.GetElapsedTime(0).TotalMilliseconds;
@@ -91,7 +93,8 @@ internal sealed class JobRateLimiter : IDisposable
         }
     }
 
-    // Adjusts the rate once per period. The caller holds the lock. There is no timer, so an idle member stays asleep.
+    // Returns the rate, and recomputes it if PeriodMilliseconds have passed since the last sample. The caller holds the
+    // lock. No timer is used, so the limiter never wakes an idle member.
     private long CurrentRate()
     {
         if (!IsLimiting || Milliseconds - _sampledAt < PeriodMilliseconds) { return _rate; }

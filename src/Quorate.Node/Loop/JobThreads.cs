@@ -3,8 +3,9 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 // The threads for background jobs: flushes, compactions and snapshot files. NodeCore bounds the number of jobs,
-// JobQueue orders them, and JobRateLimiter limits the write rate of compactions. There are `count` threads, and one
-// more that is reserved for the system shards (the cluster's metadata and the keyspace `default`).
+// JobQueue orders the jobs, and JobRateLimiter limits the write rate of compactions. There are `count` threads, plus
+// one extra thread, so that a thread is available for the system shards (the cluster's metadata and the keyspace
+// `default`).
 internal sealed class JobThreads
 {
     private readonly object _gate = new();
@@ -42,7 +43,7 @@ internal sealed class JobThreads
         }
     }
 
-    // Drops the waiting jobs and waits for the running ones. Returns false if one still runs after the timeout.
+    // Drops the queued jobs and waits for the running jobs. Returns false if a job is still running after the timeout.
     public bool Stop(TimeSpan timeout)
     {
         long deadline = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
@@ -65,7 +66,7 @@ internal sealed class JobThreads
                 if (job.IsCompaction && _limiter is not null) { _limiter.Run(job.Run); }
                 else { job.Run(); }
             }
-            catch (Exception e) { failure = e; } // NodeCore decides how to handle it.
+            catch (Exception e) { failure = e; } // NodeCore decides how to handle the failure.
             lock (_gate)
             {
                 _queue.Finish(job);

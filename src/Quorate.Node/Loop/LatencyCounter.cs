@@ -1,14 +1,14 @@
 namespace Quorate.Node.Loop;
 
-/// <summary>A snapshot of an operation's latency since the node started.</summary>
+/// <summary>A snapshot of the latency statistics of one type of operation, since the node started.</summary>
 /// <param name="Count">The number of operations.</param>
-/// <param name="Bytes">The total bytes that they handled.</param>
-/// <param name="Total">Their total duration.</param>
+/// <param name="Bytes">The total number of bytes that the operations handled.</param>
+/// <param name="Total">The total duration of the operations.</param>
 /// <param name="Last">The duration of the latest operation.</param>
 /// <param name="Longest">The maximum duration.</param>
 /// <param name="Buckets">
-/// A histogram, which is not cumulative. The exclusive upper bound of bucket i is 2^(i+4) microseconds, and the last
-/// bucket has none.
+/// A non-cumulative histogram of the durations. The exclusive upper bound of bucket i is 2^(i+4) microseconds, and the
+/// last bucket has no upper bound.
 /// </param>
 public sealed record LatencySummary(
     long Count, long Bytes, TimeSpan Total, TimeSpan Last, TimeSpan Longest, IReadOnlyList<long> Buckets);

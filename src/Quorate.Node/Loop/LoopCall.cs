@@ -3,16 +3,21 @@ namespace Quorate.Node.Loop;
 /// <summary>A function that runs on an event loop while its caller waits.</summary>
 internal interface ILoopCall
 {
-    /// <summary>True if all other loops must pause while it runs, so that it may access any replica.</summary>
+    /// <summary>
+    /// True if all other event loops must pause while the function runs, so that the function may access any replica.
+    /// </summary>
     bool PausesOtherLoops { get; }
 
     void Run();
 
-    /// <summary>Cancels the call, because the loop has ended before completing it.</summary>
+    /// <summary>Cancels the call, because the loop has ended before completing the call.</summary>
     void Cancel();
 }
 
-/// <summary>A call with a result. If the function throws, the loop fails, as with any other exception.</summary>
+/// <summary>
+/// An <see cref="ILoopCall"/> with a result. If the function throws, the call is cancelled and the loop fails, as it
+/// does for any other exception.
+/// </summary>
 internal sealed class LoopCall<T>(Func<T> function, bool pausesOtherLoops) : ILoopCall
 {
     private readonly TaskCompletionSource<T> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -8,19 +8,25 @@ namespace Quorate.Node.Loop;
 
 /// <summary>
 /// The event loop that runs one <see cref="ShardLoop"/>. Each iteration (a turn) takes all items from the inbox, runs
-/// the due Raft ticks, passes the items to the ShardLoop and flushes its output. The loop's own thread runs the turn.
-/// While that thread sleeps, the thread that posts work may run the turn inline instead. Loop 0 is the system loop,
-/// which has the cluster's metadata and the keyspace <c>default</c>. The others are data loops.
+/// the Raft ticks that are due, passes the items to the ShardLoop and flushes the ShardLoop's output. Normally the
+/// loop's own thread runs the turn. While that thread sleeps, a thread that posts work may run the turn inline instead.
+/// Loop 0 is the system loop, which hosts the cluster's metadata and the keyspace <c>default</c>. The other loops are
+/// called data loops.
 /// </summary>
 internal sealed class NodeLoop : INodeHost
 {
-    // A loop without a turn for this long is stalled. By default, even an idle loop has about ten turns a second.
+    // A loop that runs no turn for this long counts as stalled. By default, even an idle loop runs about ten turns a
+    // second.
     public const int StallSeconds = 5;
 
     private const int MaxDoorThreadTurns = 8;
-    // CPU time is measured in one of this many turns. It is a prime, because turns repeat in short cycles.
+    // CPU time is measured once in this many turns. The number is prime, so that the sampling does not synchronize with
+    // short, repeating patterns of turns.
     private const int TurnsPerSample = 13;
-    private const int TicksAfterJob = 10; // A finished background job often starts another at a later tick.
+
+    // The number of ticks that are not postponed after a background job finishes, because a later tick often starts a
+    // follow-up job.
+    private const int TicksAfterJob = 10;
 
     private readonly NodeLoops _loops;
     private readonly LargeCommandLock _largeLock;
@@ -29,14 +35,14 @@ internal sealed class NodeLoop : INodeHost
     private readonly HashSet<ILoopCall> _callsAwaitingPause = [];
     private readonly Thread _thread;
     private readonly int _slowdown;
-    private ShardLoop _loop = null!; // It is set before the thread starts.
+    private ShardLoop _loop = null!; // Set before the thread starts.
     private long _stopDeadline = long.MaxValue;
     private volatile bool _isReadyToStop;
     private long _turns;
-    private long _stallsAt = long.MaxValue; // When the loop counts as stalled, in Environment.TickCount64.
+    private long _stallsAt = long.MaxValue; // The Environment.TickCount64 from which the loop counts as stalled.
     private long _cpuTicks;
     private TimeSpan _pendingSleep;
-    // Counts down from TicksAfterJob. Until it is 0, even an idle loop runs each tick on time.
+    // Counts down from TicksAfterJob. While the count is positive, even an idle loop runs each tick on time.
     private int _promptTicksLeft;
 
     public NodeLoop(NodeLoops loops, int index, NodeRuntimeOptions options, LargeCommandLock largeLock)
@@ -61,7 +67,9 @@ internal sealed class NodeLoop : INodeHost
 
     public long Turns => Volatile.Read(ref _turns);
 
-    /// <summary>The loop's CPU time, estimated from a sample of its turns on any thread.</summary>
+    /// <summary>
+    /// The loop's CPU time, estimated from a sample of its turns, including turns that other threads ran inline.
+    /// </summary>
     public TimeSpan CpuTime => new(Volatile.Read(ref _cpuTicks));
 
     public long SkippedTicks => _clock.Skipped;
@@ -92,8 +100,9 @@ internal sealed class NodeLoop : INodeHost
     public bool Join(int milliseconds) => _thread.Join(milliseconds);
 
     /// <summary>
-    /// Begins a graceful stop. All loops end once they are ready, or when TickCount64 reaches
-    /// <paramref name="deadline"/>. Only the system loop calls it.
+    /// Begins a graceful stop. The loops end once all of them are ready to stop, or when
+    /// <see cref="Environment.TickCount64"/> reaches <paramref name="deadline"/>. Only the system loop calls this
+    /// method.
     /// </summary>
     public void BeginStop(long deadline)
     {
@@ -116,8 +125,8 @@ internal sealed class NodeLoop : INodeHost
     }
 
     /// <summary>
-    /// Runs the turn that the inbox has granted to this thread. A protocol server's thread postpones it until it has
-    /// submitted its other requests (<see cref="DoorThread.RunClaimedWork"/>).
+    /// Runs the turn that the inbox has granted to this thread. A protocol server thread postpones the turn until it
+    /// has submitted its other requests (<see cref="DoorThread.RunClaimedWork"/>).
     /// </summary>
     public void RunInlineOrDefer()
     {
@@ -125,8 +134,9 @@ internal sealed class NodeLoop : INodeHost
     }
 
     /// <summary>
-    /// Runs a few turns in place of the loop's sleeping thread, which saves a single client two wake-ups. Long work is
-    /// left to the loop's thread, because the caller has other clients to serve.
+    /// Runs a few turns in place of the loop's sleeping thread, which saves two thread wake-ups when there is only one
+    /// client. Long-running work is left to the loop's own thread, because the calling thread has other clients to
+    /// serve.
     /// </summary>
     public void RunInline()
     {
@@ -157,7 +167,7 @@ internal sealed class NodeLoop : INodeHost
         }
     }
 
-    /// <summary>Leaves a granted turn to the loop's own thread.</summary>
+    /// <summary>Gives up a turn that was granted to this thread, so that the loop's own thread runs the turn.</summary>
     public void CancelInline() => Inbox.EndInline(hasMore: true);
 
     void INodeHost.Send(NodeId to, ReadOnlyMemory<byte> frame, bool isUrgent)
@@ -200,7 +210,8 @@ internal sealed class NodeLoop : INodeHost
 
     void INodeHost.Resume()
     {
-        // The system loop may have added or removed a replica during the pause, so the statuses are published at once.
+        // The system loop may have added or removed a replica during the pause, so the shard statuses are published
+        // immediately.
         _statuses.Publish(_loop);
         Inbox.Resume();
     }
@@ -220,7 +231,7 @@ internal sealed class NodeLoop : INodeHost
         }
         catch (Exception e)
         {
-            _loops.Failed(e); // After a bug or damage, the state in memory cannot be trusted.
+            _loops.Failed(e); // After a bug or data corruption, the in-memory state cannot be trusted.
         }
 
         FailWaiters();
@@ -229,7 +240,8 @@ internal sealed class NodeLoop : INodeHost
     private bool HasStopped() => _stopDeadline != long.MaxValue
         && (_loops.All.All(static loop => loop._isReadyToStop) || Environment.TickCount64 >= _stopDeadline);
 
-    // Returns true if there is more to do. The inbox lets one thread in at a time.
+    // Runs one turn, and returns true if more work remains. The inbox ensures that only one thread at a time runs a
+    // turn.
     private bool RunTurn(ReadOnlySpan<InboxItem> items)
     {
         HeapReserve.CollectIfNeeded();
@@ -238,7 +250,7 @@ internal sealed class NodeLoop : INodeHost
         TimeSpan? cpuStart = _turns % TurnsPerSample == 0 ? Libc.ThreadCpuTime() : null;
         _loop.BeginTurn();
 
-        // The ticks come first, so that a request that has waited through a pause sees the right time.
+        // The ticks run before the items, so that a request that was queued during a pause sees the current time.
         int ticks = _clock.TakeDue();
         _promptTicksLeft = Math.Max(0, _promptTicksLeft - ticks);
         for (int i = 0; i < ticks; i++)
@@ -258,7 +270,7 @@ internal sealed class NodeLoop : INodeHost
         return hasMore;
     }
 
-    // See NodeRuntimeOptions.LoopSlowdown.
+    // Runs a turn and then sleeps, to simulate a slower loop. See NodeRuntimeOptions.LoopSlowdown.
     private bool RunSlowTurn(ReadOnlySpan<InboxItem> items)
     {
         TimeSpan cpuStart = Libc.ThreadCpuTime();
@@ -326,7 +338,7 @@ internal sealed class NodeLoop : INodeHost
         });
     }
 
-    // The loop has ended, and no caller may be left waiting for it.
+    // Fails all waiting requests and calls after the loop has ended, so that no caller waits forever.
     private void FailWaiters()
     {
         Inbox.Close();
@@ -344,8 +356,8 @@ internal sealed class NodeLoop : INodeHost
 
         foreach (ILoopCall call in _callsAwaitingPause) { call.Cancel(); }
 
-        // The requests that NodeCore has seen may have taken effect, or may still. After a graceful stop, closing the
-        // replicas completes them.
+        // The requests that NodeCore has received may have taken effect, or may still take effect. After a graceful
+        // stop, closing the replicas completes those requests.
         if (Context.HasFailed) { Context.Pending.AbandonAll(RequestOutcome.Unknown); }
         if (Index > 0) { return; }
         foreach (NodeLoop other in _loops.All.Skip(1))

@@ -9,9 +9,9 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /// <summary>
-/// The event loops of a node, and the parts that they share. It routes each peer frame, durable log batch and finished
-/// job to its loop. Loop 0, the system loop, has the cluster's metadata and the keyspace <c>default</c>, and the data
-/// loops have the other shards. Any thread may call it.
+/// The event loops of a node, and the components that they share. This class routes each peer frame, durable log batch
+/// and finished job to the responsible loop. Loop 0, the system loop, hosts the cluster's metadata and the keyspace
+/// <c>default</c>, and the data loops host the other shards. Thread-safe.
 /// </summary>
 internal sealed class NodeLoops : IPeerReceiver
 {
@@ -41,7 +41,8 @@ internal sealed class NodeLoops : IPeerReceiver
 
     public bool IsSkipping => _time.IsSkipping;
 
-    public NodeCore Core { get; private set; } = null!; // These four are set before any thread starts.
+    // Prepare sets Core, Network, Sync and Jobs before any thread starts.
+    public NodeCore Core { get; private set; } = null!;
 
     public PeerNetwork Network { get; private set; } = null!;
 
@@ -53,7 +54,7 @@ internal sealed class NodeLoops : IPeerReceiver
 
     public ConcurrentDictionary<ShardId, ShardStatus> Statuses { get; } = new();
 
-    // Completes if a peer ignores this node, because it knew the node with another data directory.
+    // Completes if a peer ignores this node, because the peer previously saw this node with a different data directory.
     public Task DirectoryMismatch => _directoryMismatch.Task;
 
     // Completes if a forced recovery from quorum loss has declared this member lost.
@@ -66,7 +67,10 @@ internal sealed class NodeLoops : IPeerReceiver
 
     bool IPeerReceiver.IsStalled => All.Any(static loop => loop.IsStalled);
 
-    /// <summary>This must precede the first connection to a peer, whose frames then wait in the inboxes.</summary>
+    /// <summary>
+    /// Connects the loops to the shared components. Must be called before the first connection to a peer. Frames that
+    /// arrive before <see cref="Start"/> wait in the inboxes.
+    /// </summary>
     public void Prepare(NodeCore core, PeerNetwork network, SyncThread sync, JobThreads jobs)
     {
         (Core, Network, Sync, Jobs) = (core, network, sync, jobs);
@@ -79,11 +83,13 @@ internal sealed class NodeLoops : IPeerReceiver
     }
 
     /// <summary>
-    /// Returns a shard's loop; null if the node has several loops and has not assigned the shard to one.
+    /// Returns a shard's loop, or null if the node has several loops and has not assigned the shard to any of them.
     /// </summary>
     public NodeLoop? Of(ShardId shard) => Core.LoopOf(shard) is { } loop ? All[loop.Index] : null;
 
-    /// <summary>Waits until all threads have ended. Returns false if one still runs when the time is up.</summary>
+    /// <summary>
+    /// Waits until all loop threads have ended. Returns false if a thread is still running after the timeout.
+    /// </summary>
     public bool Join(TimeSpan timeout)
     {
         long deadline = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
@@ -97,7 +103,7 @@ internal sealed class NodeLoops : IPeerReceiver
         foreach (NodeLoop loop in All) { loop.Inbox.Close(); }
     }
 
-    /// <summary>A failure on any loop is fatal for all.</summary>
+    /// <summary>Reports a failure on one loop, which is fatal for the whole node.</summary>
     public void Failed(Exception bug) => _failed(bug);
 
     public void Report(NodeEvent change)
@@ -113,15 +119,16 @@ internal sealed class NodeLoops : IPeerReceiver
         All[job.Loop].Inbox.Post(new(InboxKind.JobDone, job, failure));
 
     /// <summary>
-    /// Returns durable batches to their loops. The system loop comes last, as the caller may run it inline.
+    /// Posts durable log batches to their loops. The system loop comes last, because the caller may run that loop
+    /// inline.
     /// </summary>
     public void Persisted(List<LogBatch> batches)
     {
         uint loopMask = 0;
         foreach (LogBatch batch in batches) { loopMask |= 1u << batch.Loop; }
 
-        // A member without peers applies a batch as soon as it is durable. With peers, the loop often only sends an
-        // acknowledgement, so the sync thread has time to run it if no other batch waits.
+        // A member without peers applies a batch as soon as the batch is durable. With peers, the loop often only sends
+        // an acknowledgement, so the sync thread has time to run the loop inline if no other batch is queued.
         bool isSyncIdle = loopMask == 1 && !Network.Links.IsEmpty && Sync.Waiting.Batches == 0;
         while (loopMask != 0)
         {
@@ -135,8 +142,8 @@ internal sealed class NodeLoops : IPeerReceiver
         }
     }
 
-    // A connection's reader never runs a data loop either. A frame may concern several loops, and each returns its
-    // share of the frame's bytes to the link's receive limit.
+    // The thread that reads a peer connection never runs a data loop inline. A frame may concern several loops. Each of
+    // those loops later releases its share of the frame's bytes from the link's limit on buffered input.
     void IPeerReceiver.Received(PeerLink link, PeerConnection connection, ReadOnlyMemory<byte> frame)
     {
         long livenessPeriod = connection.LastLivenessPeriod;

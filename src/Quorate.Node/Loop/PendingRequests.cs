@@ -6,8 +6,8 @@ using Quorate.Replication;
 
 namespace Quorate.Node.Loop;
 
-// A request that an event loop has taken and NodeCore has not completed yet. The loop keeps these in a list, so that a
-// failed node can report an unknown outcome to their callers without using the broken NodeCore.
+// A request that an event loop has taken and NodeCore has not completed yet. The loop keeps such requests in a list, so
+// that a failed node can report an unknown outcome to their callers without using the failed NodeCore.
 internal interface IPendingRequest
 {
     IPendingRequest? Next { get; set; }
@@ -17,8 +17,8 @@ internal interface IPendingRequest
     void Abandon(RequestOutcome outcome);
 }
 
-// An intrusive doubly linked list. A request is in at most one list, and its Next and Previous are null otherwise. Only
-// its event loop uses the list.
+// An intrusive doubly linked list. A request is in at most one list. Its Next and Previous are null while it is in no
+// list. Only the event loop that owns the list accesses it.
 internal sealed class PendingList
 {
     private IPendingRequest? _first;
@@ -48,14 +48,15 @@ internal sealed class PendingList
 }
 
 /*
- * A proposal in flight. Each request is its own value-task source, so it is one object and needs no Task. Either the
- * loop or the caller's cancellation completes it, whichever comes first. Continuations never run inside the event loop.
- * They run on the thread pool or, if they only write a reply, on a thread that has just run an iteration of the loop
- * inline (InlineReplies).
+ * A proposal in flight. Each request is its own IValueTaskSource, so a request is a single object and needs no Task.
+ * Either the loop or the caller's cancellation completes the request, whichever comes first. Continuations never run
+ * inside the event loop. They run on the thread pool or, if they only write a reply, on a thread that has just run an
+ * iteration of the loop inline (see InlineReplies).
  *
- * The object is reused once its caller has taken the result, but only if nothing else can refer to it: the loop has
- * completed it, no queue of NodeCore holds it (IsHeld), and its cancellation callback was unregistered before it began.
- * In any other case it is left to the garbage collector. A late result can therefore never reach the wrong caller.
+ * The object is reused once its caller has taken the result, but only if nothing else can refer to the object: the loop
+ * has completed the request, no queue of NodeCore holds it (IsStillReferenced is false), and its cancellation callback
+ * was unregistered before the callback started to run. In any other case the object is left to the garbage collector. A
+ * late result can therefore never reach the wrong caller.
  */
 internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueTaskSource<ProposeResult>, IThreadPoolWorkItem
 {
@@ -65,10 +66,12 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
     private ProposalBuffers? _buffers;
     private ProposeResult _result;
     private long _submittedAt;
-    private int _isCompleted; // Only the thread that changes it from 0 to 1 sets the result. It is 0 in the pool.
+
+    // Only the thread that changes this field from 0 to 1 sets the result. The field is 0 while the object is pooled.
+    private int _isCompleted;
     private bool _isCancellable;
     private bool _repliesInline;
-    private bool _isReusable; // The request has ended, and only its caller still refers to it.
+    private bool _isReusable; // True if the request has completed, and only its caller still refers to it.
 
     [SetsRequiredMembers]
     public PendingProposal(LoopContext context) => _context = context;
@@ -79,7 +82,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
 
     public ValueTask<ProposeResult> Task => new(this, _source.Version);
 
-    // The timestamp of the iteration in which the loop took the request; 0 until then.
+    // The timestamp of the loop iteration that took the request from the inbox, or 0 while the request is queued.
     public long DequeuedAt { get; set; }
 
     public void Begin(ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, CancellationToken token)
@@ -133,9 +136,9 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         if (Interlocked.Exchange(ref _isCompleted, 1) == 0) { DispatchResult(new ProposeResult(outcome, default)); }
     }
 
-    // Forwards the command to another member, and returns whether it was applied. Ordered commands go one at a time,
-    // each after its predecessor was applied. This object is not reused, because the removed replica may still refer
-    // to it.
+    // Forwards the command to another member, and returns true if the command was applied. Ordered commands are
+    // forwarded one at a time, each after its predecessor was applied. This object is not reused, because the removed
+    // replica may still refer to it.
     private async Task<bool> ForwardAsync(
         Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>> forwarder, OrphanedProposal command,
         Task<bool>? predecessor)
@@ -168,7 +171,7 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         return _buffers.Reply.WrittenMemory;
     }
 
-    // The request is its own work item, so the thread pool need not allocate one.
+    // The request implements IThreadPoolWorkItem, so that queuing it on the thread pool allocates nothing.
     private void DispatchResult(in ProposeResult result)
     {
         _result = result;
@@ -197,8 +200,8 @@ internal sealed class PendingProposal : ProposeRequest, IPendingRequest, IValueT
         _source.OnCompleted(continuation, state, token, flags);
 }
 
-// Like PendingProposal, for reads. No queue refers to a completed read. If the caller has cancelled, this class
-// disposes of the view.
+// Like PendingProposal, for reads. No queue of NodeCore refers to a completed read. If the caller has cancelled the
+// read, this class disposes of the view.
 internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSource<ReadResult>, IThreadPoolWorkItem
 {
     private readonly LoopContext _context;
@@ -295,11 +298,12 @@ internal sealed class PendingRead : ReadRequest, IPendingRequest, IValueTaskSour
         _source.OnCompleted(continuation, state, token, flags);
 }
 
-// A pool of reusable objects, such as completed requests to which nothing refers any more. Thread-safe.
+// A pool of reusable objects, such as completed requests that are no longer referenced. Thread-safe.
 internal sealed class BoundedPool<T>
     where T : class
 {
-    private const int MaxSpare = 1024; // As many as a busy node has in flight. Each takes a few hundred bytes.
+    // About the number of requests that a busy node has in flight. Each request object takes a few hundred bytes.
+    private const int MaxSpare = 1024;
 
     private readonly Lock _gate = new();
     private readonly Stack<T> _spare = [];
@@ -318,8 +322,8 @@ internal sealed class BoundedPool<T>
     }
 }
 
-// A leadership transfer. NodeCore completes it, at the latest when it is closed. If a loop has failed, the process
-// exits.
+// A pending leadership transfer. NodeCore completes the transfer, at the latest when NodeCore is disposed of. If a loop
+// has failed, the transfer need not be completed, because the process exits.
 internal sealed class PendingLeaderTransfer : LeadershipTransferRequest
 {
     private readonly TaskCompletionSource<bool> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -329,13 +333,13 @@ internal sealed class PendingLeaderTransfer : LeadershipTransferRequest
     public override void Complete(bool isDone) => _done.TrySetResult(isDone);
 }
 
-// The state of a loop that its requests need.
+// The per-loop state that pending requests need.
 internal sealed class LoopContext
 {
     private volatile bool _hasFailed;
     private Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? _forwarder;
 
-    // The requests that NodeCore has not completed yet. Only the event loop uses it.
+    // The requests that NodeCore has not completed yet. Only the event loop accesses the list.
     public PendingList Pending { get; } = new();
 
     public TurnTimes Times { get; } = new();
@@ -346,14 +350,14 @@ internal sealed class LoopContext
 
     public ReadGroups ReadGroups { get; init; } = new(static group => ThreadPool.UnsafeQueueUserWorkItem(group, preferLocal: false));
 
-    // Forwards a command to another member when its replica leaves this node. Any thread may set it.
+    // Forwards a command to another member when the shard's replica is removed from this node. Thread-safe.
     public Func<OrphanedProposal, CancellationToken, ValueTask<ProposeResult>>? ProposalForwarder
     {
         get => Volatile.Read(ref _forwarder);
         set => Volatile.Write(ref _forwarder, value);
     }
 
-    // Any thread may set it. It never becomes false again.
+    // True once the node has failed. The value never becomes false again. Thread-safe.
     public bool HasFailed
     {
         get => _hasFailed;

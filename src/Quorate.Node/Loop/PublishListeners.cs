@@ -4,8 +4,8 @@ using Quorate.Core;
 namespace Quorate.Node.Loop;
 
 /// <summary>
-/// The callbacks to run when a shard makes newly applied state visible to readers. Any thread may add or remove one,
-/// and the shard's event loop calls them.
+/// The callbacks to run when a shard makes newly applied state visible to readers. Adding and removing callbacks is
+/// thread-safe. The callbacks run on the shard's event loop.
 /// </summary>
 internal sealed class PublishListeners
 {

@@ -2,12 +2,13 @@ namespace Quorate.Node.Loop;
 
 /*
  * Batches the continuations of reads while many reads go to the disk. One pool thread takes the reads that have
- * completed by the time it starts, prefetches all their blocks, and then answers them one after another. With one
- * thread per read, each would wait for the disk separately, and waking a thread costs more than the disk's work.
+ * completed by the time it starts, prefetches the blocks of all those reads, and then runs their continuations one
+ * after another. With one thread per read, each thread would wait for the disk separately, and waking a thread costs
+ * more than the disk read itself.
  */
 internal sealed class ReadGroups(Action<IThreadPoolWorkItem> schedule)
 {
-    private const int MaxReads = 8; // Groups of 4 and 16 were equally fast.
+    private const int MaxReads = 8; // In benchmarks, groups of 4 and 16 were equally fast.
 
     private readonly BoundedPool<Group> _spare = new();
     private readonly Lock _gate = new();

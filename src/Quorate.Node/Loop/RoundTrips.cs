@@ -2,12 +2,14 @@ using Quorate.Core;
 
 namespace Quorate.Node.Loop;
 
-// The round-trip times to each peer. The kernel measures them anyway, so they cost nothing until they are sampled.
+// The round-trip times to each peer. The kernel already measures these times for each connection, so there is no cost
+// until they are sampled.
 internal sealed class RoundTrips
 {
     private readonly Dictionary<NodeId, LatencyCounter> _peers = []; // Also serves as the lock.
 
-    // Adds a sample, which is null without a connection, and returns the summary of all samples.
+    // Adds a sample, and returns the summary of all samples for the peer. `roundTrip` is null if there is no
+    // connection, and no sample is added then.
     public LatencySummary Sample(NodeId peer, TimeSpan? roundTrip)
     {
         lock (_peers)

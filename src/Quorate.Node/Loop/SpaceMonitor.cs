@@ -8,9 +8,10 @@ namespace Quorate.Node.Loop;
 
 /*
  * Measures the disk's free bytes and inodes, once a second and as the log grows. When free space falls below a
- * configured reserve, most commands are refused, so that the log can still close segments and flushes can still finish.
- * They are accepted again once the free space is 25% above the reserve, so that the state does not flap. The keyspace
- * `default` may use half of the reserve, so it stays writable for longer when another keyspace fills the disk.
+ * configured reserve, most commands are rejected, so that the log can still close segments and flushes can still
+ * finish. Commands are accepted again once the free space is 25% above the reserve, so that the state does not flap.
+ * The keyspace `default` may use half of the reserve, so it stays writable for longer when another keyspace fills the
+ * disk.
  */
 internal sealed class SpaceMonitor : IDisposable
 {
@@ -28,10 +29,11 @@ internal sealed class SpaceMonitor : IDisposable
     private long _totalBytes;
     private long _usableBytes = -1;
     private long _freeInodes = -1;
-    // How many more files volumes may create before the free inodes are measured again.
+    // The number of files that volumes (the shards that store large S3 objects as files) may still create before the
+    // free inodes are measured again.
     private long _filesBeforeCheck;
-    private long _logBytes; // Written to the log since the last measurement that the log triggered.
-    private long _volumeBytes; // The same for writes to volumes, the shards that store large S3 objects as files.
+    private long _logBytes; // The bytes written to the log since a log write last triggered a measurement.
+    private long _volumeBytes; // The bytes written to volumes since a volume write last triggered a measurement.
     private volatile bool _isDisposed;
     private volatile bool _isNearlyFull;
     private volatile bool _isFullForDefault;
@@ -54,10 +56,10 @@ internal sealed class SpaceMonitor : IDisposable
 
     public Action<SpaceLevel>? LevelChanged { get; init; }
 
-    // The free space that this member reports to the others (DiskSpace.UsableBytes). It is negative if unknown.
+    // The free space that this member reports to the other members (DiskSpace.UsableBytes). Negative if unknown.
     public long UsableBytes => Volatile.Read(ref _usableBytes);
 
-    // Negative if the file system has no inode limit.
+    // Negative if the file system has no inode limit, or before the first measurement.
     public long FreeInodes => Volatile.Read(ref _freeInodes);
 
     public long FreeBytes => Volatile.Read(ref _freeBytes);
@@ -73,8 +75,8 @@ internal sealed class SpaceMonitor : IDisposable
         _timer = supervisor.Every("space-watch", period, Measure);
     }
 
-    // A fast writer can fill the reserve of a small disk between two periodic measurements. Only one thread at a time
-    // calls this.
+    // Triggers a measurement once enough bytes were written to the log, because a fast writer can fill the reserve of a
+    // small disk between two periodic measurements. Only one thread at a time may call this method.
     public void RecordLogWrite(long bytes)
     {
         _logBytes += bytes;
@@ -86,14 +88,14 @@ internal sealed class SpaceMonitor : IDisposable
     public void MeasureSoon() =>
         ThreadPool.UnsafeQueueUserWorkItem(static monitor => monitor.Measure(), this, preferLocal: false);
 
-    // Returns true if a volume may create a file. It may wait for the disk. Thread-safe.
+    // Returns true if a volume may create a file. The call may block on the disk. Thread-safe.
     public bool AdmitsFile()
     {
         if (Interlocked.Decrement(ref _filesBeforeCheck) < 0) { Measure(); }
         return !_isNearlyFull;
     }
 
-    // Returns true if a volume may write this many bytes. It may wait for the disk. Thread-safe.
+    // Returns true if a volume may write this many bytes. The call may block on the disk. Thread-safe.
     public bool Admits(long bytes)
     {
         if (Interlocked.Add(ref _volumeBytes, bytes) >= BytesPerCheck)
@@ -107,7 +109,7 @@ internal sealed class SpaceMonitor : IDisposable
 
     public void Measure()
     {
-        if (!_gate.TryEnter()) { return; } // Threads must not pile up behind a hanging disk.
+        if (!_gate.TryEnter()) { return; } // Threads must not queue up behind an unresponsive disk.
         try
         {
             if (_isDisposed) { return; } // A measurement could create the reserve file again.
@@ -134,7 +136,7 @@ internal sealed class SpaceMonitor : IDisposable
             if (isNearlyFull == _isNearlyFull) { return; }
 
             _isNearlyFull = isNearlyFull;
-            // This precedes the log line, because an operator may act on that line at once.
+            // The callback runs before the line is logged, because an operator may act on that line immediately.
             _onFullChanged(isNearlyFull);
             _log.Write(
                 isNearlyFull ? LogSeverity.Error : LogSeverity.Info, isNearlyFull ? "disk-nearly-full" : "disk-has-room",
@@ -161,7 +163,7 @@ internal sealed class SpaceMonitor : IDisposable
     {
         _isDisposed = true;
         _timer?.Dispose();
-        // Waits for a running measurement, unless the disk hangs.
+        // Wait for a running measurement, but give up after a second in case the disk is unresponsive.
         if (_gate.TryEnter(TimeSpan.FromSeconds(1))) { _gate.Exit(); }
     }
 

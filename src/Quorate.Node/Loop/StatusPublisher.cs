@@ -5,21 +5,24 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /// <summary>
-/// Copies the statuses of an event loop's shards into the table that other threads read, at a limited rate.
+/// Copies the statuses of an event loop's shards into the dictionary that other threads read, at a limited rate.
 /// </summary>
 internal sealed class StatusPublisher(ConcurrentDictionary<ShardId, ShardStatus> published, TurnTimes times)
 {
-    private const int StatusesPerTick = 8; // If more statuses change, they are published less often.
+    // If more statuses than this change per tick, statuses are published less often.
+    private const int StatusesPerTick = 8;
 
     private readonly List<(ShardId Shard, ShardStatus? Status)> _changes = [];
-    private readonly Dictionary<ShardId, int> _pressures = []; // Only shards whose flushes or compactions are behind.
+
+    // The write pressure of each shard whose flushes or compactions are behind.
+    private readonly Dictionary<ShardId, int> _pressures = [];
     private volatile int _maxPressure;
     private int _ticksUntilPublish;
 
     /// <summary>True if a change, such as a new leader, must be published without waiting for a tick.</summary>
     public bool IsUrgent { get; set; }
 
-    /// <summary>The highest <see cref="ShardStatus.WritePressure"/> of the loop's shards. Any thread.</summary>
+    /// <summary>The highest <see cref="ShardStatus.WritePressure"/> of the loop's shards. Thread-safe.</summary>
     public int MaxPressure => _maxPressure;
 
     public void EndTurn(ShardLoop loop, int ticks)

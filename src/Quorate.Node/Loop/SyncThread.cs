@@ -7,14 +7,14 @@ using Quorate.Storage.Wal;
 namespace Quorate.Node.Loop;
 
 /*
- * Writes and syncs the log on its own thread, with group commit: it takes the next batches of the LogQueue, writes
- * them, and syncs once. The event loops build further batches meanwhile, so batching follows from the load and needs no
- * timer. While this thread sleeps, a protocol server's thread (a door's thread) that submits a write may claim this
- * work and do it itself, which saves a wake-up; see DoorThread. Only one thread at a time has the claim, which is
- * granted under the lock.
+ * Writes and syncs the log on a dedicated thread, with group commit: the thread takes the next batches from the
+ * LogQueue, writes them, and syncs once. The event loops build further batches in the meantime, so the batch size
+ * adapts to the load without a timer. While the sync thread sleeps, a protocol server thread that submits a write may
+ * claim the write and the fsync, and perform them itself, which saves a wake-up; see DoorThread. Only one thread at a
+ * time holds the claim, which is granted under the lock.
  *
- * A failed write or fsync is fatal. The kernel may have dropped the pages and forgotten the error, so a second fsync
- * that succeeds would prove nothing (Rebello et al., "Can Applications Recover from fsync Failures?", 2020).
+ * A failed write or fsync is fatal. The kernel may have dropped the pages and cleared the error, so a second fsync that
+ * succeeds would prove nothing (Rebello et al., "Can Applications Recover from fsync Failures?", 2020).
  */
 internal sealed class SyncThread
 {
@@ -23,12 +23,14 @@ internal sealed class SyncThread
 
     private static readonly TimeSpan FastSyncThreshold = TimeSpan.FromMilliseconds(0.5);
 
-    // The minimum interval between two calls of WriteAheadLog.EndPeriod.
+    // The minimum length of the intervals over which the write-ahead log measures its usage to decide whether to
+    // shrink.
     private static readonly TimeSpan ShrinkPeriod = TimeSpan.FromSeconds(15);
 
-    private const int MaxInlineSyncs = 16; // After that, a door's thread returns to its clients.
+    // The limit on consecutive fsyncs on a protocol server thread, which must return to its clients.
+    private const int MaxInlineSyncs = 16;
 
-    private const int SyncsPerSample = 7; // CPU time is measured for one of this many fsyncs.
+    private const int SyncsPerSample = 7; // CPU time is measured once in this many fsyncs.
 
     private readonly object _gate = new();
     private readonly WriteAheadLog _log;
@@ -41,12 +43,15 @@ internal sealed class SyncThread
     private readonly List<LogBatch> _currentBatches = new(8);
     private bool _isSleeping; // The sync thread waits in WaitForWork, and no post has woken it yet.
 
-    // Invariant: one thread at a time uses _log and _currentBatches. That is a door's thread while this is true, and
-    // otherwise the sync thread. It becomes true only while _isSleeping, and only the claiming thread resets it.
+    // Invariant: only one thread at a time uses _log and _currentBatches. While _isClaimed is true, that thread is the
+    // protocol server thread that holds the claim; otherwise it is the sync thread. _isClaimed becomes true only while
+    // _isSleeping is true, and only the claiming thread resets it.
     private bool _isClaimed;
     private bool _isStopping;
     private bool _mustPrepare = true; // The next segment must be prepared even if no batch arrives.
-    private long _diskFullAt; // When a segment last failed for lack of space; 0 if the last attempt succeeded.
+    // The timestamp at which preparing a segment last failed because the disk was full, or 0 if the last attempt
+    // succeeded.
+    private long _diskFullAt;
     private Thread? _segmentThread;
     private long _syncs;
     private long _cpuTicks;
@@ -73,7 +78,10 @@ internal sealed class SyncThread
         get { lock (_gate) { return (_waiting.Count, _waiting.Bytes); } }
     }
 
-    /// <summary>The CPU time of the log's writes and fsyncs, estimated from a sample on any thread.</summary>
+    /// <summary>
+    /// The CPU time of the log's writes and fsyncs, estimated from a sample, including those that other threads ran
+    /// inline.
+    /// </summary>
     public TimeSpan CpuTime => new(Volatile.Read(ref _cpuTicks));
 
     private bool IsPeriodOver => Stopwatch.GetElapsedTime(_periodBegan) >= ShrinkPeriod;
@@ -97,8 +105,8 @@ internal sealed class SyncThread
         }
     }
 
-    // Ends the thread once the waiting batches are durable. Returns false if it still runs after the timeout, in which
-    // case the log must not be closed.
+    // Stops the thread once the queued batches are durable. Returns false if the thread is still running after the
+    // timeout, in which case the log must not be closed.
     public bool Stop(TimeSpan timeout)
     {
         lock (_gate)
@@ -110,7 +118,8 @@ internal sealed class SyncThread
         return _thread.Join(timeout) && _segmentThread?.Join(timeout) != false;
     }
 
-    // Returns the work to the sync thread, because the door's thread that claimed it must wait for something else.
+    // Returns the work to the sync thread, because the protocol server thread that claimed the work is about to block
+    // on something else.
     public void ReleaseClaim()
     {
         lock (_gate)
@@ -120,12 +129,12 @@ internal sealed class SyncThread
         }
     }
 
-    // Writes and syncs the log on a door's thread, which has claimed the work with DoorThread.TryClaim. It also handles
-    // the batches that arrive meanwhile, for a limited number of rounds.
+    // Writes and syncs the log on a protocol server thread that has claimed the work with DoorThread.TryClaim. The
+    // method also handles the batches that arrive in the meantime, for a limited number of rounds.
     public void SyncInline()
     {
-        // If fsyncs are slow, another thread takes over this thread's clients meanwhile. If they are fast, this thread
-        // serves those clients sooner than another could, and as one batch.
+        // If fsyncs are slow, another thread takes over this thread's clients during the fsync. If fsyncs are fast,
+        // this thread serves those clients sooner than another thread could, and batches their requests.
         if (_lastSyncDuration > FastSyncThreshold) { DoorThread.BeforeBlocking(); }
         for (int round = 1; ; round++)
         {
@@ -189,8 +198,8 @@ internal sealed class SyncThread
         _failed(e);
     }
 
-    // The log runs one job at a time to create or delete segments. The job gets a new thread, because all job threads
-    // may be busy with long compactions.
+    // The log runs one job at a time to create or delete segments. The job gets a new thread, because all background
+    // job threads may be busy with long compactions.
     private void StartJob(SegmentJob job)
     {
         _segmentThread = new Thread(RunJob) { IsBackground = true, Name = "quorate-segment" };
@@ -238,7 +247,8 @@ internal sealed class SyncThread
         }
     }
 
-    // Waits for work. It takes no batch if there is only the next segment to prepare.
+    // Waits for work, and returns false if the thread must stop. If the only work is to prepare the next segment,
+    // _currentBatches stays empty.
     private bool WaitForWork()
     {
         lock (_gate)

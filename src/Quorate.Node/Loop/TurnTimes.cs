@@ -5,18 +5,19 @@ using Quorate.Replication;
 namespace Quorate.Node.Loop;
 
 /*
- * Provides the timings of slow requests (RequestTimes) at almost no cost to the others. It reads the clock once per
- * iteration (turn) of an event loop, and once for all requests that complete together. Only that loop uses it.
+ * Provides the timings of slow requests (RequestTimes) at almost no cost to fast requests. It reads the clock once per
+ * iteration (turn) of an event loop, and once for all requests that complete together. Each instance belongs to one
+ * event loop.
  */
 internal sealed class TurnTimes
 {
     private readonly Dictionary<ShardId, EntryTimes> _shards = [];
-    // The cached timestamp of the requests that complete together; 0 if it has not been read yet.
+    // The cached timestamp of the requests that complete together, or 0 if the clock has not been read for them yet.
     private long _completedAt;
 
     public long TurnStart { get; private set; }
 
-    // True if fast requests get timings too, as tracing needs. Any thread.
+    // True if fast requests get timings too, which tracing requires. May be set from any thread.
     public bool TimesAllRequests { get; set; }
 
     public void BeginTurn() => (TurnStart, _completedAt) = (Stopwatch.GetTimestamp(), 0);
@@ -35,7 +36,8 @@ internal sealed class TurnTimes
         if (_shards.TryGetValue(shard, out EntryTimes? times)) { times.Applied(Done, index); }
     }
 
-    // Returns the timestamps of an entry. From the first call on, the shard remembers more of its entries.
+    // Returns the timestamps of an entry. The first call for a shard enlarges the number of entries whose timestamps
+    // are retained.
     public EntryTimestamps TimestampsOf(ShardId shard, LogIndex entry)
     {
         if (!_shards.TryGetValue(shard, out EntryTimes? times)) { return default; }
@@ -44,7 +46,7 @@ internal sealed class TurnTimes
         return new(stamps.Appended, stamps.Synced, stamps.Committed, stamps.Applied);
     }
 
-    // The shard's replica has left this node.
+    // Drops the timestamps of a shard whose replica was removed from this node.
     public void Forget(ShardId shard) => _shards.Remove(shard);
 
     // Returns null if the request succeeded quickly and tracing is off.
