@@ -13,7 +13,9 @@ using Quorate.Storage.Wal;
 
 namespace Quorate.Node;
 
-/// <summary>The node's dependencies on its machine. The defaults are the real ones, and tests replace them.</summary>
+/// <summary>
+/// The operating system services that the node uses. The defaults are the real services, and tests replace them.
+/// </summary>
 public sealed record NodeEnvironment
 {
     /// <summary>Creates the file system of a data directory. Default: <see cref="RealFileSystem"/>.</summary>
@@ -25,18 +27,21 @@ public sealed record NodeEnvironment
     /// <summary>The wall clock, which is this member's input to the <see cref="AgreedClock"/>.</summary>
     public TimeProvider Clock { get => field ?? Time; init; }
 
-    /// <summary>The clock of all timers. It is also the default of <see cref="Clock"/>.</summary>
+    /// <summary>The clock of all timers. This clock is also the default of <see cref="Clock"/>.</summary>
     public MemberClock Time { get; init; } = MemberClock.Real;
 
-    /// <summary>True for a development server. See <see cref="KeysFile.CreateThrowaway"/>.</summary>
+    /// <summary>
+    /// True if the node may encrypt its data directory with a throwaway key, as a development server does. See
+    /// <see cref="KeysFile.CreateThrowaway"/>.
+    /// </summary>
     public bool UsesThrowawayKey { get; init; }
 }
 
 /// <summary>
-/// A running node: the threads, links and files around <see cref="NodeCore"/>. It provides I/O and time, and NodeCore
-/// makes all protocol decisions. Stop the protocol servers (doors) first, because their read views must not be used
-/// after the node has stopped. The shards run on one or more event loops. Loop 0, the system loop, hosts the cluster's
-/// metadata and runs the administrative calls.
+/// A running node: the threads, peer links and files around <see cref="NodeCore"/>. This class provides I/O and time,
+/// and NodeCore makes all protocol decisions. Stop the protocol servers (doors) before the node, because their read
+/// views must not be used after the node has stopped. The shards run on one or more event loops. Loop 0, the system
+/// loop, hosts the cluster's metadata and runs the administrative calls.
 /// </summary>
 public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReaderThread, IAsyncDisposable
 {
@@ -81,9 +86,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             _network = new PeerNetwork(self, options.Peer, _loops, log, surroundings.Time);
             try
             {
-                // The session ID identifies this run of the process when commands are deduplicated. The incarnation in
-                // `self` also identifies the run, but the peer handshake reveals it, so the session ID is a separate
-                // random number.
+                // The session ID identifies this incarnation of the process when commands are deduplicated. The ID in
+                // `self` also identifies the incarnation, but the peer handshake reveals that ID, so the session ID is
+                // a separate random number.
                 _core = NodeCore.Open(
                     ApplyEncryption(surroundings.Files?.Invoke(disk.Root) ?? disk),
                     WithDiskCallbacks(options.Node) with
@@ -137,7 +142,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         return keys.WrapFileSystem(files);
     }
 
-    // A busy log keeps about ten segments, which must not fill a small disk. A size that the operator has set is kept.
+    // A busy write-ahead log keeps about ten segments, which must not fill a small disk, so the default segment size is
+    // capped at 1/64 of the disk. A segment size other than the default is not changed.
     private static WalOptions FitSegmentsToDisk(WalOptions log, RealFileSystem disk)
     {
         const long MiB = 1024 * 1024;
@@ -153,8 +159,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         }
     }
 
-    // Pauses before another attempt to open a file. The log or the event loop stalls meanwhile, and the node reports
-    // that as it does for a slow disk.
+    // Called when the process is out of file descriptors. Pauses briefly, and returns true if the caller should try
+    // again to open the file. The calling log thread or event loop stalls meanwhile, and the node reports that stall in
+    // the same way as a slow disk.
     private bool WaitForDescriptor(DiskException refusal)
     {
         if (_descriptorLogLimiter.MayWrite("wait", out _))
@@ -169,7 +176,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         return !_isStopping && !_loops.HasFailed;
     }
 
-    // NodeCore calls these functions only once the node runs, when _space is set.
+    // NodeCore calls these callbacks only after the node has started, and _space is set by then.
     private NodeConfig WithDiskCallbacks(NodeConfig node) => node with
     {
         DefersQuarantine = !Platform.RenamesOpenDirectories,
@@ -180,8 +187,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             : node.Placement,
     };
 
-    // Runs the actions in parallel. A node that opens thousands of shards spends half of that time waiting for the
-    // disk.
+    // Runs the actions on twice as many threads as there are processors, because a node that opens thousands of shards
+    // spends half of its startup time waiting for the disk.
     private static void RunInParallel(IReadOnlyList<Action> actions)
     {
         try
@@ -211,7 +218,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     {
         get
         {
-            // The member's own clock has a finer resolution, so it is used while it is within 2 ms of the agreed time.
+            // The local clock has a finer resolution, so it is used while it is within 2 ms of the agreed time.
             DateTimeOffset localTime = _environment.Clock.GetUtcNow();
             return _core.Clock.At(Libc.MillisecondsSinceBoot()) is { } agreed
                 && Math.Abs(localTime.ToUnixTimeMilliseconds() - agreed) > 2
@@ -251,8 +258,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public Task<FatalError> Fatal => _fatal.Task;
 
     /// <summary>
-    /// Completes if a peer ignores this node because it knew the node with another data directory, as after a lost
-    /// disk.
+    /// Completes if a peer ignores this node because the peer has recorded a different data directory ID for this node.
+    /// That happens, for example, after this node's disk was replaced.
     /// </summary>
     public Task DirectoryMismatch => _loops.DirectoryMismatch;
 
@@ -264,24 +271,24 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <inheritdoc cref="NodeCore.LostMembers"/>
     public ImmutableSortedSet<NodeId> LostMembers => _core.LostMembers;
 
-    /// <summary>True if this member has declared the other one lost in a recovery. Any thread.</summary>
+    /// <summary>True if this member has declared the given member lost in a recovery. Thread-safe.</summary>
     public bool HasDeclaredLost(NodeId member) => _core.LostMembers.Contains(member);
 
     /// <summary>
-    /// See <see cref="NodeCore.GetRecoveryReport"/>. A connected peer counts as reachable, even if it sends no Raft
-    /// messages.
+    /// See <see cref="NodeCore.GetRecoveryReport"/>. A connected peer counts as reachable, even if the peer sends no
+    /// Raft messages.
     /// </summary>
-    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    /// <exception cref="OperationCanceledException">The node stopped before the call ran.</exception>
     public async Task<RecoveryReport> GetRecoveryReportAsync() =>
         (await CallAsync(static core => core.GetRecoveryReport()).ConfigureAwait(false)).WithReachablePeers(
             ConnectedPeers());
 
     /// <inheritdoc cref="NodeCore.Recover"/>
-    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    /// <exception cref="OperationCanceledException">The node stopped before the call ran.</exception>
     public Task<string?> RecoverAsync(RecoveryOrder order) => CallAsync(core => core.Recover(order));
 
     /// <inheritdoc cref="NodeCore.LearnDeclaredLost"/>
-    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    /// <exception cref="OperationCanceledException">The node stopped before the call ran.</exception>
     public Task LearnDeclaredLostAsync(NodeId by, ImmutableArray<NodeId> members) => CallSystemLoopAsync(core =>
     {
         core.LearnDeclaredLost(by, members);
@@ -289,7 +296,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     });
 
     /// <inheritdoc cref="NodeCore.YieldToSurvivors"/>
-    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    /// <exception cref="OperationCanceledException">The node stopped before the call ran.</exception>
     public Task YieldToTakeoverAsync(NodeId by, ImmutableArray<NodeId> members) => CallSystemLoopAsync(core =>
     {
         core.YieldToSurvivors(by, members);
@@ -310,7 +317,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     }
 
     /// <inheritdoc cref="NodeCore.RuleOutTakeover"/>
-    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    /// <exception cref="OperationCanceledException">The node stopped before the call ran.</exception>
     public Task RuleOutTakeoverAsync() => CallSystemLoopAsync(static core =>
     {
         core.RuleOutTakeover();
@@ -463,7 +470,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
             return RequestOutcome.Stopping;
         }
 
-        return await done.Task.ConfigureAwait(false); // NodeCore completes it, at the latest when it is closed.
+        return await done.Task.ConfigureAwait(false); // NodeCore completes the task at the latest on shutdown.
     }
 
     /// <inheritdoc/>
@@ -506,18 +513,19 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public HashSet<NodeId> ConnectedPeers() =>
         [.. _network.Links.Values.Where(static link => link.Counts.IsConnected).Select(static link => link.Peer)];
 
-    /// <summary>The statuses of all shards on this node, which may be about ten Raft ticks old.</summary>
+    /// <summary>The statuses of all shards on this node. A status may be about ten Raft ticks old.</summary>
     public IReadOnlyCollection<ShardStatus> Statuses => [.. _loops.Statuses.Select(static pair => pair.Value)];
 
-    /// <summary>Returns the details of shards, with null for each one that has no replica here.</summary>
+    /// <summary>Returns the details of each shard, or null for a shard that has no replica on this node.</summary>
     /// <param name="shards">The shards.</param>
-    /// <param name="entries">How many of each shard's latest entries to include.</param>
-    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    /// <param name="entries">The number of each shard's latest log entries to include.</param>
+    /// <exception cref="OperationCanceledException">The node stopped before the call ran.</exception>
     public Task<ImmutableArray<ShardDetail?>> DetailsAsync(ImmutableArray<ShardId> shards, int entries) =>
         CallAsync(core => ImmutableArray.CreateRange(shards, shard => core.DetailOf(shard, entries)));
 
     /// <summary>
-    /// True if every request gets its timings, as tracing needs. By default, only slow and failed requests do.
+    /// True if timings are recorded for every request, which tracing requires. By default, timings are recorded only
+    /// for slow and failed requests.
     /// </summary>
     public bool TimesAllRequests
     {
@@ -530,9 +538,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
     /// <summary>Returns when log entries reached each stage on this node.</summary>
     /// <param name="entries">
-    /// The entries. From the first call on, a busy shard remembers about the last half second.
+    /// The entries to look up. After the first call for a shard, the shard retains the timestamps of more entries:
+    /// about the last half second if the shard is busy.
     /// </param>
-    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    /// <exception cref="OperationCanceledException">The node stopped before the call ran.</exception>
     public async Task<ImmutableArray<EntryTimestamps>> EntryTimestampsAsync(
         ImmutableArray<(ShardId Shard, LogIndex Entry)> entries)
     {
@@ -561,7 +570,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <inheritdoc/>
     public Task RaiseLevelAsync(int level) => CallSystemLoopAsync(core => core.Level = Math.Max(core.Level, level));
 
-    /// <summary>Ends the link to a peer and refuses it from now on.</summary>
+    /// <summary>Closes the link to a peer, and refuses the peer's connections from now on.</summary>
     public void RemovePeer(NodeId peer) => _network.RemovePeer(peer);
 
     /// <inheritdoc/>
@@ -572,23 +581,27 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     }
 
     /// <summary>
-    /// True if this node was removed from the shard's Raft group, and will never take part in it again. Any thread.
+    /// True if this node was removed from the shard's Raft group, and will never take part in that group again.
+    /// Thread-safe.
     /// </summary>
     public bool IsRemovedFrom(ShardId shard) => _core.IsRemovedFrom(shard);
 
-    /// <summary>True while files of replicas that have left this node are yet to be deleted. Any thread.</summary>
+    /// <summary>True while the files of removed replicas are waiting to be deleted. Thread-safe.</summary>
     public bool IsDeletingReplicas => _core.IsDeletingReplicas;
 
     /// <summary>
-    /// Hash of a shard's state; see <see cref="NodeCore.HashOf"/>. All event loops pause while it is computed.
+    /// Returns the hash of a shard's state; see <see cref="NodeCore.HashOf"/>. All event loops pause while the hash is
+    /// computed.
     /// </summary>
-    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    /// <exception cref="OperationCanceledException">The node stopped before the call ran.</exception>
     public Task<(LogIndex Applied, ulong Hash)> HashAsync(ShardId shard) => CallAsync(core => core.HashOf(shard));
 
-    /// <summary>How often quiesced shards have released their memory.</summary>
+    /// <summary>
+    /// The number of times that a sleeping (quiesced) replica has closed its files to release memory.
+    /// </summary>
     internal long QuiescentReleases => _core.IdleCloseCount;
 
-    /// <summary>The proposals and reads that the loops have been given so far.</summary>
+    /// <summary>The number of proposals and reads that have been submitted to the event loops.</summary>
     internal long Requests => _loops.All.Sum(static loop => loop.Inbox.Requests);
 
     /// <inheritdoc cref="NodeCore.UnflushedBytes"/>
@@ -627,7 +640,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         };
     }
 
-    // On a nearly full disk, writes wait for the space that compactions free.
+    // Compactions are urgent on a nearly full disk, because writes wait for the space that compactions free.
     private int CompactionPressure() => _space.IsNearlyFull ? RateTuner.UrgentPressure : _loops.MaxPressure;
 
     private ValueTask<ProposeResult> Propose(
@@ -640,8 +653,9 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         request.Begin(shard, command, buffers, cancellationToken);
         request.Identity = identity;
 
-        // A command for a shard that is assigned to no loop is refused here. If it waited in the system loop's inbox,
-        // the shard could be assigned to another loop meanwhile, and the client's next command could overtake it.
+        // A command for a shard that is assigned to no loop is refused here. If the command waited in the system loop's
+        // inbox, the shard could be assigned to another loop meanwhile, and the client's next command could overtake
+        // the waiting command.
         bool runsInline = false;
         RequestOutcome? refusal = owner is null ? (_isStopping ? RequestOutcome.Stopping : RequestOutcome.NoShard)
             : ProposalBatcher.TryBuffer(loop, request) ? null
@@ -659,8 +673,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         _loops.Persisted(batches);
     }
 
-    // Reads from the local replica on the calling thread. The result has no view if this node lacks the replica, or
-    // cannot tell by itself that the replica is fresh enough.
+    // Reads from the local replica on the calling thread. The result has no view if this node has no replica of the
+    // shard, or cannot verify without contacting its peers that the replica is fresh enough.
     private ReadResult ReadLocally(ShardId shard, in ReadLevel level)
     {
         while (!_isStopping && !_loops.HasFailed)
@@ -691,7 +705,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <summary>
     /// Calls the core on the system loop while all other loops are paused, so that the function may use every replica.
     /// </summary>
-    /// <exception cref="OperationCanceledException">The node stopped first.</exception>
+    /// <exception cref="OperationCanceledException">The node stopped before the call ran.</exception>
     internal Task<T> CallAsync<T>(Func<NodeCore, T> function) =>
         _loops.System.CallAsync(() => function(_core), pausesOtherLoops: true);
 

@@ -6,13 +6,15 @@ using Quorate.Replication;
 
 namespace Quorate.Node;
 
-/// <summary>The settings of a running node. They are read once, when it starts.</summary>
+/// <summary>The settings of a running node. They are read once, when the node starts.</summary>
 public sealed record NodeRuntimeOptions
 {
-    /// <summary>The node's data directory, which is created if it does not exist. Only one node may use it.</summary>
+    /// <summary>
+    /// The node's data directory, which is created if it does not exist. Only one node may use the directory.
+    /// </summary>
     public required string DataDirectory { get; init; }
 
-    /// <summary>The master keys of the data directory. Default: null, it is not encrypted.</summary>
+    /// <summary>The master keys that encrypt the data directory. Default: null, which means no encryption.</summary>
     public MasterKeys? EncryptionKeys { get; init; }
 
     /// <inheritdoc cref="INodeClient.AllowsUnencryptedSnapshots"/>
@@ -28,25 +30,27 @@ public sealed record NodeRuntimeOptions
     public ImmutableArray<PeerAddress> Peers { get; init; } = [];
 
     /// <summary>
-    /// Threads for flushes, compactions and snapshot files. One more is reserved for the cluster's metadata and the
-    /// keyspace <c>default</c>. Default: half of the processors, from 2 to 8.
+    /// The number of threads for flushes, compactions and snapshot files. One additional thread is reserved for the
+    /// cluster's metadata and the keyspace <c>default</c>. Default: half of the processors, from 2 to 8, but fewer if
+    /// memory is short.
     /// </summary>
     public int JobThreads { get; init; } = ServerThreads.Jobs;
 
     /// <summary>
-    /// The mean latency of the log's fsyncs above which compactions are throttled. Default: 10 ms, which is more than a
-    /// suitable disk needs. With 0, compactions are never throttled.
+    /// Compactions are throttled while the mean fsync latency of the write-ahead log exceeds this target. Default: 10
+    /// ms, which is more than a suitable disk needs. A target of 0 disables the throttling.
     /// </summary>
     public TimeSpan SyncTarget { get; init; } = TimeSpan.FromMilliseconds(10);
 
     /// <summary>
-    /// The maximum number of requests that wait for one event loop. Further ones are refused as TooBusy. Default:
+    /// The maximum number of requests that wait for one event loop. Further requests are refused as TooBusy. Default:
     /// 100,000.
     /// </summary>
     public int MaxInboxRequests { get; init; } = 100_000;
 
     /// <summary>
-    /// The maximum bytes of requests that wait for one loop. Further ones are refused as TooBusy. Default: 64 MiB.
+    /// The maximum total size of the requests that wait for one event loop. Further requests are refused as TooBusy.
+    /// Default: 64 MiB.
     /// </summary>
     public long MaxInboxBytes { get; init; } = 64L * 1024 * 1024;
 
@@ -56,14 +60,15 @@ public sealed record NodeRuntimeOptions
     public int MaxCommandBytes { get; init; } = 32 * 1024 * 1024;
 
     /// <summary>
-    /// Most commands are refused while the disk has less free space than this or a tenth of its size, whichever is
-    /// less. Default: 256 MiB, which is room for some log segments and a flush. With 0, they are never refused.
+    /// Most commands are refused while the disk's free space is below this reserve. The reserve is capped at a tenth of
+    /// the disk's size. Default: 256 MiB, which is room for several log segments and a flush. A reserve of 0 disables
+    /// the check.
     /// </summary>
     public long ReserveBytes { get; init; } = 256L * 1024 * 1024;
 
     /// <summary>
-    /// For benchmarks: each loop sleeps for this multiple of the CPU time that it has used. A small machine then shows
-    /// how the loops scale. Default: 0.
+    /// For benchmarks: each event loop sleeps for this multiple of the CPU time that it has used. A machine with few
+    /// processors can then measure how throughput scales with the number of loops. Default: 0.
     /// </summary>
     internal int LoopSlowdown { get; init; }
 

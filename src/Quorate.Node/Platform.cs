@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Runtime.Versioning;
 using System.Security.Cryptography.X509Certificates;
 
-// The client and the Aspire package compile this file too, under a name that cannot collide with the server's.
+// The client and the Aspire package compile this file too, in a namespace that does not collide with the server's.
 #if LINKED_PLATFORM
 namespace Quorate.Linked;
 #else
@@ -11,8 +11,9 @@ namespace Quorate;
 #endif
 
 /// <summary>
-/// The constants and capabilities that differ between Linux, macOS and Windows. No other code asks which system it runs
-/// on. <c>QUORATE_PORTABLE=1</c> turns off what only Linux has, so that tests on Linux run the other systems' code.
+/// The constants and capabilities that differ between Linux, macOS and Windows. No other product code checks the
+/// operating system directly. <c>QUORATE_PORTABLE=1</c> (the portable mode) disables the Linux-specific features, so
+/// that tests on Linux exercise the code paths of the other systems.
 /// </summary>
 internal static class Platform
 {
@@ -24,22 +25,22 @@ internal static class Platform
     public static bool IsWindows => OperatingSystem.IsWindows();
 
     /// <summary>
-    /// True on Linux, the only system on which durability is tested. The portable mode does not change it.
+    /// True on Linux, the only system on which durability is tested. The portable mode does not affect this property.
     /// </summary>
     public static bool IsLinux => OperatingSystem.IsLinux();
 
-    /// <summary>True if the server can run here.</summary>
+    /// <summary>True if the server supports this operating system.</summary>
     public static bool IsSupported => IsLinux || IsWindows || OperatingSystem.IsMacOS();
 
-    /// <summary>The system's name, as Go spells it.</summary>
+    /// <summary>The operating system's name, in the format of Go's <c>runtime.GOOS</c>.</summary>
     public static string Name => IsWindows ? "windows" : OperatingSystem.IsMacOS() ? "darwin" : "linux";
 
     /// <summary>
-    /// The constants of the C library. Windows uses those of Linux, which match none of its error codes.
+    /// The constants of the C library. On Windows this returns the Linux constants, which match no Windows error code.
     /// </summary>
     public static UnixNumbers Numbers => OperatingSystem.IsMacOS() ? UnixNumbers.MacOS : UnixNumbers.Linux;
 
-    /// <summary>True if the calls that only Linux has are in use.</summary>
+    /// <summary>True if Linux-specific system calls are used.</summary>
     public static bool UsesLinuxCalls => IsLinux && !Mode.IsPortable;
 
     /// <summary>
@@ -63,7 +64,9 @@ internal static class Platform
     /// <summary>True if fdatasync is available.</summary>
     public static bool HasDataSync => UsesLinuxCalls;
 
-    /// <summary>True if fsync leaves the data in the drive's cache, and F_FULLFSYNC flushes that too.</summary>
+    /// <summary>
+    /// True if fsync leaves the data in the drive's cache, and F_FULLFSYNC is needed to flush that cache.
+    /// </summary>
     public static bool HasFullSync => OperatingSystem.IsMacOS();
 
     /// <summary>True if statx is available, and struct statvfs has Linux's layout.</summary>
@@ -81,15 +84,18 @@ internal static class Platform
     /// <summary>True if a directory can be renamed while a file below it is open.</summary>
     public static bool RenamesOpenDirectories => !IsWindows && !Mode.IsPortable;
 
-    /// <summary>True if connections to a closed port need <see cref="DisableLoopbackSynRetries"/>.</summary>
+    /// <summary>
+    /// True if the system retries a refused connection, so that sockets need <see cref="DisableLoopbackSynRetries"/>.
+    /// Also true in the portable mode.
+    /// </summary>
     public static bool RetriesRefusedConnections => IsWindows || Mode.IsPortable;
 
-    /// <summary>A directory whose files are in memory, or null.</summary>
+    /// <summary>A directory on an in-memory file system; null if there is no such directory.</summary>
     public static string? MemoryDirectory => UsesLinuxCalls && Directory.Exists("/dev/shm") ? "/dev/shm" : null;
 
     /// <summary>
-    /// Makes a connection to a closed loopback port fail at once. By default, Windows tries again for about 2 s, which
-    /// delays a failover. Connections to other hosts keep their retransmissions.
+    /// Makes a connection to a closed loopback port fail at once. By default, Windows retransmits the SYN for about 2
+    /// s, which delays a failover. Connections to other hosts keep their retransmissions.
     /// </summary>
     public static void DisableLoopbackSynRetries(Socket socket, string host)
     {
@@ -107,14 +113,16 @@ internal static class Platform
         }
         catch (SocketException)
         {
-            // This version lacks the option. The connection only takes longer to fail.
+            // This Windows version does not support the option. The connection then only takes longer to fail.
         }
     }
 
     /// <summary>
     /// Returns a certificate whose private key TLS can use. Windows rejects the ephemeral key that a PEM file yields.
     /// </summary>
-    /// <param name="pair">A certificate with its key. It is disposed of if another one is returned.</param>
+    /// <param name="pair">
+    /// A certificate with its private key. This certificate is disposed if a different instance is returned.
+    /// </param>
     public static X509Certificate2 ForTls(X509Certificate2 pair)
     {
         if (!IsWindows && !Mode.IsPortable) { return pair; }
@@ -124,7 +132,8 @@ internal static class Platform
         }
     }
 
-    // This is a separate class, so that the compiler can treat the members that do not read it as constants.
+    // The flag is in a separate class, so that the compiler can treat the members of Platform that do not read the flag
+    // as constants.
     private static class Mode
     {
         public static readonly bool IsPortable = Environment.GetEnvironmentVariable(PortableVariable) == "1";
@@ -134,7 +143,7 @@ internal static class Platform
 /// <summary>The constants that differ between Linux and macOS. A test compares them with Go's tables.</summary>
 internal sealed class UnixNumbers
 {
-    /// <summary>Those of Linux, on x64 and Arm.</summary>
+    /// <summary>The constants of Linux, on x64 and Arm.</summary>
     public static readonly UnixNumbers Linux = new()
     {
         WouldBlock = 11,
@@ -150,7 +159,7 @@ internal sealed class UnixNumbers
         ContinueSignal = 18,
     };
 
-    /// <summary>Those of macOS.</summary>
+    /// <summary>The constants of macOS.</summary>
     public static readonly UnixNumbers MacOS = new()
     {
         WouldBlock = 35,

@@ -3,28 +3,31 @@ using Quorate.Core;
 namespace Quorate.Node;
 
 /// <summary>
-/// Reusable buffers for a command and its reply. They belong to the node from the proposal until its task completes,
-/// and then to the caller again, whatever the outcome.
+/// Reusable buffers for a command and its reply. The node owns the buffers from the call that proposes the command
+/// until the returned task completes. The caller then owns them again, whatever the outcome.
 /// </summary>
 public sealed class ProposalBuffers
 {
-    /// <summary>The command. The caller writes it before the proposal, and it has the same bytes afterwards.</summary>
+    /// <summary>
+    /// The command, which the caller writes before proposing it. The buffer holds the same bytes after the proposal has
+    /// completed.
+    /// </summary>
     public ByteWriter Command { get; private set; } = new(capacity: 32);
 
     /// <summary>The state machine's reply, if the outcome is Done.</summary>
     public ByteWriter Reply { get; } = new(capacity: 32);
 
-    /// <summary>The sequence of commands to which this one belongs; null if it is unordered.</summary>
+    /// <summary>The ordered sequence to which this command belongs; null if the command is unordered.</summary>
     public ProposalOrder? Order { get; set; }
 
     /// <summary>
-    /// Gets the size of a reply above 64 KiB, and returns whether the caller has memory for it. If not, the reply is
-    /// dropped and the outcome is Unknown. The node calls it on its own thread, so it must not block. Null: every reply
-    /// is copied.
+    /// A callback that receives the size of a reply larger than 64 KiB, and returns whether the caller has memory for
+    /// that reply. If the callback returns false, the reply is dropped and the outcome is Unknown. The callback runs on
+    /// an event loop, so it must not block. If this property is null, every reply is copied.
     /// </summary>
     public Func<int, bool>? AdmitsReply { get; init; }
 
-    // The node may still read the command, so it keeps that buffer and gives the caller a copy.
+    // The node may still read the command, so the node keeps the original buffer and the caller gets a copy.
     internal void DetachCommand()
     {
         ByteWriter detached = Command;

@@ -8,32 +8,35 @@ namespace Quorate.Node;
 /// Only slow and failed requests get such a record, unless tracing is on. The entry's index identifies the request on
 /// all members.
 /// </summary>
-/// <param name="Entry">The log entry that held the command; zero if there is none or it is unknown.</param>
+/// <param name="Entry">The log entry that held the command; zero if there is no entry or the entry is unknown.</param>
 /// <param name="Submitted">When a protocol server submitted the request.</param>
-/// <param name="Dequeued">When the event loop took it from its inbox.</param>
+/// <param name="Dequeued">When the event loop took the request from its inbox.</param>
 /// <param name="Appended">
-/// When this node appended its entry. A follower does so when it receives the entry from the leader.
+/// When this node appended the request's entry. A follower appends the entry when it receives the entry from the
+/// leader.
 /// </param>
 /// <param name="Synced">
-/// When the entry was durable on this node's disk. It equals <paramref name="Appended"/> if the entry was committed
-/// before that.
+/// When the entry became durable on this node's disk. This timestamp equals <paramref name="Appended"/> if the entry
+/// was committed before it became durable here.
 /// </param>
 /// <param name="Committed">
-/// When this node learned that the entry was committed or, for a read, that the leader still led.
+/// When this node learned that the entry was committed or, for a read, that a quorum had confirmed the leader.
 /// </param>
 /// <param name="Done">When the request was applied and completed.</param>
 public sealed record RequestTimes(LogIndex Entry, long Submitted, long Dequeued, long Appended, long Synced, long Committed, long Done)
 {
-    /// <summary>The latency from which a request counts as slow: ten times the worst case on a good disk.</summary>
+    /// <summary>The latency threshold for a slow request: ten times the worst-case latency on a fast disk.</summary>
     public static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(100);
 
     /// <summary><see cref="Slow"/> in <see cref="Stopwatch"/> ticks.</summary>
     internal static readonly long SlowTicks = (long)(Slow.TotalSeconds * Stopwatch.Frequency);
 
-    /// <summary>The time in the loop's inbox.</summary>
+    /// <summary>The time that the request spent in the event loop's inbox.</summary>
     public TimeSpan Queue => Stopwatch.GetElapsedTime(Submitted, Dequeued);
 
-    /// <summary>The time until the entry was appended, including forwarding to the leader or waiting for one.</summary>
+    /// <summary>
+    /// The time until the entry was appended, including forwarding to the leader or waiting for an election.
+    /// </summary>
     public TimeSpan Log => Stopwatch.GetElapsedTime(Dequeued, Appended);
 
     /// <summary>The time for this node's write and fsync.</summary>

@@ -2,11 +2,12 @@ using Quorate.Storage.Engine;
 
 namespace Quorate.Node;
 
-/// <summary>Limits the managed heap to a share of the container's memory. It is set once for the process.</summary>
+/// <summary>Limits the managed heap to a share of the container's memory. The limit is set once per process.</summary>
 /// <remarks>
-/// By default, the runtime allows the heap three quarters of that memory, and lets garbage grow to that size. Table
-/// blocks and memtables lie outside the heap, and the kernel kills a process that exceeds its container's limit. The
-/// heap is therefore limited to the memory that remains after them, which makes the runtime collect garbage earlier.
+/// By default, the runtime allows the heap to use three quarters of the container's memory, and lets garbage accumulate
+/// up to that size. Table blocks and memtables are allocated outside the heap, and the kernel kills a process that
+/// exceeds its container's limit. The heap is therefore limited to the memory that these off-heap allocations leave,
+/// but to no less than half of the total. The lower limit makes the runtime collect garbage earlier.
 /// </remarks>
 internal static class ServerMemory
 {
@@ -14,7 +15,7 @@ internal static class ServerMemory
 
     private static long _trimAbove = long.MaxValue;
 
-    /// <summary>The memory that the runtime may use, read before <see cref="Prepare"/> lowers it.</summary>
+    /// <summary>The memory that the runtime may use, read before <see cref="Prepare"/> lowers the heap limit.</summary>
     public static long Available { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>
@@ -23,14 +24,17 @@ internal static class ServerMemory
     /// </summary>
     public static bool IsLow => _trimAbove != long.MaxValue && Environment.WorkingSet > _trimAbove;
 
-    /// <summary>The maximum bytes of one peer's frames that wait for the event loops.</summary>
+    /// <summary>The maximum total size of one peer's frames that wait for the event loops.</summary>
     public static int PeerFrameBudget => (int)Math.Clamp(Available / 32, 64 * 1024 * 1024, 256 * 1024 * 1024);
 
-    /// <summary>Bytes for all memtables: an eighth of the memory, and at least what one busy shard needs.</summary>
+    /// <summary>
+    /// Returns the memory budget for all memtables: an eighth of the memory, and at least as much as one busy shard
+    /// needs.
+    /// </summary>
     public static long MemTableBudget(EngineOptions engine) =>
         Math.Max(Available / 8, (engine.MaxWaitingMemTables + 1L) * engine.MemTableBytes);
 
-    /// <summary>Sets the heap limit, if the process runs in a container that needs one.</summary>
+    /// <summary>Sets the heap limit, if the process runs in a container and the runtime's limit is too high.</summary>
     /// <param name="offHeapBytes">The maximum bytes that are allocated outside the heap.</param>
     public static void Prepare(long offHeapBytes)
     {
@@ -51,9 +55,11 @@ internal static class ServerMemory
         }
     }
 
-    /// <summary>Returns the heap limit; null to keep the one that the runtime chose or was configured with.</summary>
+    /// <summary>Returns the new heap limit, or null to keep the runtime's default or configured limit.</summary>
     /// <param name="total">The memory of the container or the machine.</param>
-    /// <param name="currentLimit">The current heap limit. Outside a container, it is all of the memory.</param>
+    /// <param name="currentLimit">
+    /// The current heap limit. Outside a container, the limit equals the total memory.
+    /// </param>
     /// <param name="offHeapBytes">The maximum bytes that are allocated outside the heap.</param>
     public static long? HeapBytes(long total, long currentLimit, long offHeapBytes)
     {

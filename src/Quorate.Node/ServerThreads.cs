@@ -3,14 +3,14 @@ using Quorate.Node.Logging;
 namespace Quorate.Node;
 
 /// <summary>
-/// The thread limits of a server: as many threads as are useful, or as the system allows. They are set once for the
-/// process, like the limits of the thread pool.
+/// The thread limits of a server: as many threads as are useful, or fewer if the operating system allows fewer. The
+/// limits are set once per process, like the limits of the thread pool.
 /// </summary>
 internal static class ServerThreads
 {
     /// <summary>
-    /// The number of threads per processor that may wait for the disk at once. It applies separately to the socket
-    /// threads and to the thread pool. More threads did not make reads faster.
+    /// The number of threads per processor that may wait for the disk at once. This number applies separately to the
+    /// socket threads and to the thread pool. In benchmarks, more threads did not make reads faster.
     /// </summary>
     public const int PerCore = 8;
 
@@ -22,14 +22,14 @@ internal static class ServerThreads
     private const long MemoryPerJob = 128 * 1024 * 1024;
 
     /// <summary>
-    /// The number of processors for which threads are started. It is at most 16, which is about what the nine event
-    /// loops of a large machine can use, and allows 128 concurrent disk reads.
+    /// The number of processors on which the thread counts are based. The number is capped at 16, which is about as
+    /// many processors as the nine event loops of a large machine can use, and which allows 128 concurrent disk reads.
     /// </summary>
     public static int Cores { get; } = Math.Min(Environment.ProcessorCount, 16);
 
     /// <summary>
-    /// Threads for flushes and compactions, without the one that is reserved for the cluster's metadata and the
-    /// keyspace <c>default</c>.
+    /// The number of threads for flushes and compactions, excluding the thread that is reserved for the cluster's
+    /// metadata and the keyspace <c>default</c>.
     /// </summary>
     public static int Jobs { get; } = JobsFor(Cores, ServerMemory.Available);
 
@@ -43,18 +43,19 @@ internal static class ServerThreads
     public static int MaxSocketThreads { get; private set; } = PerCore * Cores;
 
     /// <summary>
-    /// True if the system allows a second such group, so that the keyspace <c>default</c> can have its own.
+    /// True if the system allows enough threads for a second socket group, so that the keyspace <c>default</c> can have
+    /// a group of its own.
     /// </summary>
     public static bool AllowsTwoSocketGroups { get; private set; } = true;
 
-    // This is more than is normally useful, so that a hanging disk does not soon block the whole pool.
+    // This limit is higher than normal operation needs, so that a hanging disk does not quickly block the whole pool.
     private static int MaxPoolThreads => Math.Max(64, 2 * PerCore * Cores);
 
     /// <summary>
-    /// Tests how many threads the system allows, and sets the limits for the sockets and the thread pool. The runtime
-    /// ends the process if the pool fails to start a thread.
+    /// Tests how many threads the system allows, and sets the limits for the sockets and the thread pool. The limits
+    /// are needed because the runtime terminates the process if the pool fails to start a thread.
     /// </summary>
-    /// <param name="log">Gets a warning if the system allows fewer threads than the server could use.</param>
+    /// <param name="log">Receives a warning if the system allows fewer threads than the server could use.</param>
     /// <exception cref="IOException">The system allows too few threads to run a server.</exception>
     public static void Prepare(INodeLog log)
     {
@@ -78,7 +79,8 @@ internal static class ServerThreads
     }
 
     /// <summary>
-    /// Starts threads that all run at once, and then ends them. Only such a trial covers every kind of limit.
+    /// Measures the thread limit by starting threads that all run at the same time, and then ending them. Only such a
+    /// test detects every kind of limit (container, service and user).
     /// </summary>
     /// <param name="max">The maximum number of threads to start.</param>
     /// <param name="start">Starts a thread, or throws as <see cref="Thread.Start()"/> does.</param>
@@ -98,7 +100,7 @@ internal static class ServerThreads
         }
         catch (OutOfMemoryException)
         {
-            // The system allows no more.
+            // The system refuses to start more threads.
         }
 
         end.Set();
@@ -106,10 +108,15 @@ internal static class ServerThreads
         return started.Count;
     }
 
-    /// <summary>Returns the default number of event loops: one, and up to eight more from four processors on.</summary>
+    /// <summary>
+    /// Returns the default number of event loops: one loop with fewer than four processors, and otherwise one loop plus
+    /// one for every two processors, up to nine loops in total.
+    /// </summary>
     public static int LoopsFor(int processors) => processors < 4 ? 1 : 1 + Math.Min(8, processors / 2);
 
-    /// <summary>Returns half of the processors, from 2 to 8, but fewer if memory is short.</summary>
+    /// <summary>
+    /// Returns the number of job threads: half of the processors, from 2 to 8, but fewer if memory is short.
+    /// </summary>
     public static int JobsFor(int processors, long memoryBytes) =>
         (int)Math.Clamp(Math.Min(processors / 2, memoryBytes / MemoryPerJob), MinJobs, MaxJobs);
 

@@ -4,8 +4,8 @@ using Quorate.Replication;
 namespace Quorate.Node;
 
 /// <summary>
-/// Queries about the placement map, which assigns the shards' replicas to members. They distinguish a member to which a
-/// shard is not assigned from one that is still waiting for its replica.
+/// Queries about the placement map, which assigns the shards' replicas to members. The queries distinguish a member to
+/// which a shard is not assigned from a member that is assigned the shard but has no replica yet.
 /// </summary>
 public static class ShardLocation
 {
@@ -18,8 +18,8 @@ public static class ShardLocation
 
     /// <summary>
     /// Returns the metadata shard, which a member must be able to read before it reports that a keyspace does not
-    /// exist. While the member catches up after its start, its list of keyspaces may be incomplete. This then returns
-    /// an invalid shard ID, so that the read fails.
+    /// exist. While the member catches up after a restart, its list of keyspaces may be incomplete. This method then
+    /// returns an invalid shard ID, so that the read fails.
     /// </summary>
     public static ShardId ShardForUnknownKeyspace(this INodeClient node)
     {
@@ -43,7 +43,9 @@ public static class ShardLocation
         return new(node.PlacementMap ?? PlacementTable.Empty, node.Keyspaces);
     }
 
-    /// <summary>True if other members host the shard and this one does not, as far as it knows.</summary>
+    /// <summary>
+    /// True if, according to this member's local state, other members host the shard and this member does not.
+    /// </summary>
     public static bool IsHostedRemotely(this INodeClient node, ShardId shard)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -75,7 +77,7 @@ public static class ShardLocation
 
     /// <summary>
     /// True if <see cref="IsHostedRemotely"/> holds, and this member's current placement map does not assign the shard
-    /// to it.
+    /// to this member.
     /// </summary>
     public static bool IsPlacedRemotely(this INodeClient node, ShardId shard) =>
         node.IsHostedRemotely(shard) && !node.IsAssigned(shard);

@@ -19,7 +19,7 @@ internal class SkippingClock : MemberClock
     /// </summary>
     /// <param name="clocks">The members' clocks.</param>
     /// <param name="time">The time to skip.</param>
-    /// <param name="waitForShards">Completes when every shard has applied an entry with the new date.</param>
+    /// <param name="waitForShards">Completes when every shard has applied an entry with the new time.</param>
     public static async Task SkipAsync(SkippingClock[] clocks, TimeSpan time, Func<Task> waitForShards)
     {
         foreach (SkippingClock clock in clocks) { clock.IsSkipping = true; }
@@ -35,7 +35,7 @@ internal class SkippingClock : MemberClock
     }
 
     /// <summary>
-    /// Moves the clock ahead. Each timer that becomes due fires on the thread pool. A periodic one fires once, as it
+    /// Moves the clock ahead. Each timer that becomes due fires on the thread pool. A periodic timer fires once, as it
     /// does after a pause of the process.
     /// </summary>
     public void Skip(TimeSpan time)
@@ -104,7 +104,8 @@ internal class SkippingClock : MemberClock
             return _real.DisposeAsync();
         }
 
-        // A skip can arm a timer that is about to fire, so the real timer may fire twice for one due time.
+        // Returns true if the timer is due, and then reschedules or unregisters it. Skip can rearm a timer that is
+        // about to fire, so the underlying real timer may fire twice for one due time.
         private bool TryConsumeDue()
         {
             lock (_clock._gate)

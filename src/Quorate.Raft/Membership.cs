@@ -10,11 +10,15 @@ namespace Quorate.Raft;
 /// <remarks>
 /// Immutable. Each list is sorted and has no duplicates. A replica is never both a voter and a learner.
 /// </remarks>
-/// <param name="Voters">The voters. In joint consensus, those of the incoming configuration.</param>
+/// <param name="Voters">The voters. In joint consensus, the voters of the incoming configuration.</param>
 /// <param name="Outgoing">The voters of the outgoing configuration. Empty outside joint consensus.</param>
-/// <param name="Learners">The replicas that receive the log but count toward no quorum (thesis, 4.2.1).</param>
+/// <param name="Learners">
+/// The replicas that receive the log but count toward no quorum (Ongaro's Raft thesis, 4.2.1).
+/// </param>
 /// <param name="LearnersNext">The outgoing voters that become learners when the group leaves joint consensus.</param>
-/// <param name="AutoLeave">True if the leader proposes to leave joint consensus once it has applied this.</param>
+/// <param name="AutoLeave">
+/// True if the leader proposes to leave joint consensus once the leader has applied this membership.
+/// </param>
 public sealed record Membership(
     ImmutableArray<ReplicaId> Voters,
     ImmutableArray<ReplicaId> Outgoing,
@@ -68,8 +72,8 @@ public enum MembershipStep : byte
 }
 
 /// <summary>
-/// Whether a change goes through joint consensus. A change of one voter does not need to, because the quorums before
-/// and after it overlap (thesis, 4.1).
+/// Whether a change goes through joint consensus. Adding or removing a single voter does not require joint consensus,
+/// because the quorums before and after such a change overlap (thesis, 4.1).
 /// </summary>
 public enum JointTransition : byte
 {
@@ -94,7 +98,9 @@ public enum JointTransition : byte
 /// <summary>A membership change, which is the payload of an <see cref="EntryKind.Membership"/> entry.</summary>
 /// <param name="Steps">The steps, applied atomically. A change without steps leaves joint consensus.</param>
 /// <param name="Transition">Whether the change uses joint consensus.</param>
-/// <param name="Context">Data for the application, such as the addresses of new members. Raft does not read it.</param>
+/// <param name="Context">
+/// Data for the application, such as the addresses of new members. Raft does not interpret this data.
+/// </param>
 public sealed record MembershipChange(
     ImmutableArray<(MembershipStep Step, ReplicaId Replica)> Steps, JointTransition Transition, ReadOnlyMemory<byte> Context)
 {

@@ -11,8 +11,8 @@ namespace Quorate.Raft;
 public static class MembershipCodec
 {
     /// <summary>
-    /// The maximum number of replicas in one list, and of steps in one change. It is far above any practical group
-    /// size.
+    /// The maximum number of replicas in one list, and of steps in one change. The limit is far above any practical
+    /// group size.
     /// </summary>
     public const int MaxMembers = 1024;
 

@@ -5,7 +5,8 @@ namespace Quorate.Raft;
 
 /// <summary>Validates a membership change and computes the resulting membership.</summary>
 /// <remarks>
-/// See the Raft paper, section 6 (joint consensus), and the thesis, 4.1 (single-server changes) and 4.2.1 (learners).
+/// See the Raft paper, section 6 (joint consensus), and Ongaro's Raft thesis, 4.1 (single-server changes) and 4.2.1
+/// (learners).
 /// </remarks>
 public static class MembershipRules
 {
@@ -68,8 +69,8 @@ public static class MembershipRules
         Membership target = ApplySteps(current, change);
         var outgoing = new SortedSet<ReplicaId>(current.Voters);
 
-        // A demoted voter still votes in the outgoing configuration. It becomes a learner when the group leaves joint
-        // consensus.
+        // A demoted voter still votes in the outgoing configuration. The voter becomes a learner when the group leaves
+        // joint consensus.
         return new Membership(
             target.Voters,
             current.Voters,

@@ -6,11 +6,13 @@ namespace Quorate.Raft;
 /// <param name="Token">The Ready's token.</param>
 /// <param name="Term">The current term when the Ready was taken.</param>
 /// <param name="Vote">The vote in that term.</param>
-/// <param name="Last">The last index written up to this Ready, lowered by any later truncation.</param>
+/// <param name="Last">
+/// The last log index that this Ready or an earlier Ready writes. A later truncation of the log lowers it.
+/// </param>
 internal readonly record struct PersistRecord(ulong Token, Term Term, ReplicaId Vote, LogIndex Last);
 
 /// <summary>
-/// The outstanding disk writes, oldest first. Each is a <see cref="Ready"/> that the host (the caller of
+/// The outstanding disk writes, oldest first. Each write is a <see cref="Ready"/> that the host (the caller of
 /// <see cref="RaftCore"/>) has taken but not yet reported as durable.
 /// </summary>
 /// <remarks>
@@ -39,7 +41,7 @@ internal sealed class PersistQueue
         return LastToken;
     }
 
-    /// <summary>Limits all records to <paramref name="index"/>, after the log was truncated there.</summary>
+    /// <summary>Limits all records to <paramref name="index"/>, after the log was truncated at that index.</summary>
     public void TruncateAfter(LogIndex index)
     {
         for (int i = 0; i < _records.Count; i++)

@@ -2,7 +2,9 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Coverage counters for rare code paths. The simulator reports those that its runs did not reach.</summary>
+/// <summary>
+/// Coverage counters for rare code paths. The simulator reports the code paths that its runs did not reach.
+/// </summary>
 internal static class Probes
 {
     public static readonly CodeProbe Truncated = new("raft: entries that conflict with the leader's are dropped");

@@ -59,13 +59,13 @@ internal sealed class Inflights(int maxMessages, long maxBytes)
     }
 }
 
-/// <summary>The leader's replication state for one replica. The leader has one for itself too.</summary>
+/// <summary>The leader's replication state for one replica. The leader also keeps an instance for itself.</summary>
 /// <remarks>Invariant: <see cref="QuorumMatch"/> &lt;= <see cref="Match"/> &lt; <see cref="Next"/>.</remarks>
 internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
 {
     private readonly Inflights _inflights = new(options.MaxInflightMessages, options.MaxInflightBytes);
     private LogIndex _pendingSnapshot; // The index of the snapshot in transfer. Zero outside the snapshot state.
-    private LogIndex _sentCommit; // The highest commit index sent. Each change of state caps it at Next - 1.
+    private LogIndex _sentCommit; // The highest commit index sent. Each change of State caps this index at Next - 1.
     private bool _probeSent; // In the probe state: true while the leader waits for a response.
     private bool _lacksMembership; // True if the follower has no membership, and so needs a snapshot.
     private ulong _recallId; // The id in the follower's latest Recall message (see OnRestart), or 0.
@@ -73,15 +73,15 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     public ReplicaId Id => id;
 
     /// <summary>
-    /// The last index at which the replica counts toward a quorum. It lags <see cref="Match"/> only if the replica has
-    /// acknowledged entries while it was still checking for lost entries after a restart. It does so with a
-    /// <see cref="NonQuorumAck"/> message.
+    /// The last index at which the replica counts toward a quorum. This index lags <see cref="Match"/> only if the
+    /// replica has acknowledged entries with a <see cref="NonQuorumAck"/>, which the replica sends while it is still
+    /// checking for lost entries after a restart.
     /// </summary>
     public LogIndex QuorumMatch { get; private set; }
 
     /// <summary>
-    /// The last index that the replica is known to store durably (matchIndex in the paper). It decreases only if a
-    /// restarted replica rejects entries that it had acknowledged.
+    /// The last index that the replica is known to store durably (matchIndex in the paper). This index decreases only
+    /// if a restarted replica rejects entries that it had acknowledged.
     /// </summary>
     public LogIndex Match { get; private set; }
 
@@ -95,14 +95,15 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
 
     /// <summary>
     /// 0 for a member. For a removed replica, 1 plus the number of election timeouts since its removal. The leader
-    /// keeps replicating to it for one to two timeouts, so that it learns of the removal.
+    /// keeps replicating to a removed replica for one to two election timeouts, so that the replica learns of its
+    /// removal.
     /// </summary>
     public int RemovalAge { get; set; }
 
     /// <summary>The newest batch of ReadIndex requests for which the replica has confirmed the leader.</summary>
     public ulong ReadRound { get; set; }
 
-    /// <summary>True if the leader must send one more append, even an empty one, to detect a lost message.</summary>
+    /// <summary>True if the leader must send one more append, even without entries, to detect a lost message.</summary>
     public bool NeedsExtraAppend { get; set; }
 
     /// <summary>The number of unacknowledged messages that carry entries.</summary>
@@ -189,7 +190,7 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     public bool Reject(LogIndex rejected, LogIndex hint)
     {
         // The replica has restarted and rejects an index that it had acknowledged, so its disk may have lost entries.
-        // The paper assumes that this cannot happen; see Recall.md.
+        // The Raft paper assumes that this cannot happen; see Recall.md.
         if (_recallId != 0 && rejected <= Match && State != ProgressState.Snapshot)
         {
             Probes.AcknowledgedEntriesLost.Hit();
@@ -253,10 +254,11 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     }
 
     /// <summary>
-    /// Handles a <see cref="Recall"/>, which a replica sends after a restart or before it discards corrupt files. It
-    /// may have lost entries that it acknowledged, so the leader stops streaming and probes it again.
+    /// Handles a <see cref="Recall"/>, which a replica sends after a restart or before it discards corrupt files. The
+    /// replica may have lost entries that it acknowledged, so the leader stops streaming entries and probes the replica
+    /// again.
     /// </summary>
-    /// <param name="recallId">The id in the request. A repeated id has no effect.</param>
+    /// <param name="recallId">The ID in the request. A repeated ID has no effect.</param>
     public void OnRestart(ulong recallId)
     {
         if (_recallId == recallId) { return; }
@@ -279,8 +281,8 @@ internal sealed class Progress(ReplicaId id, LogIndex next, RaftOptions options)
     }
 
     /// <summary>
-    /// Records that the follower received the snapshot, and with it the membership. If it still lacks the membership,
-    /// it rejects the next probe.
+    /// Records that the follower received the snapshot, which includes the membership. If the follower still has no
+    /// membership, the follower rejects the next probe.
     /// </summary>
     public void OnSnapshotDelivered() => _lacksMembership = false;
 

@@ -43,8 +43,8 @@ internal static class Quorum
     }
 
     /// <summary>
-    /// Tallies the election of a recovery from quorum loss (<see cref="RaftCore.ForceMembership"/>). It needs the vote
-    /// of every surviving replica, which <paramref name="electorate"/> lists.
+    /// Tallies the election of a recovery from quorum loss (<see cref="RaftCore.ForceMembership"/>). The candidate
+    /// needs the vote of every surviving replica, which <paramref name="electorate"/> lists.
     /// </summary>
     public static VoteResult TallyUnanimous(ImmutableArray<ReplicaId> electorate, Func<ReplicaId, bool?> vote) =>
         electorate.Any(voter => vote(voter) == false) ? VoteResult.Lost
@@ -53,13 +53,13 @@ internal static class Quorum
 
     private static ulong MajorityValue(ReadOnlySpan<ReplicaId> voters, Func<ReplicaId, ulong> valueOf)
     {
-        // Only a joining replica that has not received its membership has no voters. It reaches no quorum.
+        // Only a joining replica that has not received its membership has no voters. Such a replica reaches no quorum.
         if (voters.IsEmpty) { return 0; }
         Span<ulong> values = voters.Length <= 16 ? stackalloc ulong[voters.Length] : new ulong[voters.Length];
         for (int i = 0; i < voters.Length; i++) { values[i] = valueOf(voters[i]); }
         values.Sort();
 
-        // In ascending order, this element and all later ones form the smallest majority.
+        // In ascending order, this element and all later elements form the smallest majority.
         return values[(voters.Length - 1) / 2];
     }
 

@@ -5,27 +5,33 @@ using Quorate.Core;
 namespace Quorate.Node.Peers;
 
 /// <summary>
-/// Peer connections, separate from the links that carry Raft messages, on which a node forwards requests for shards
-/// that it does not hold. The forwarding node dials. The callers define the protocol on them.
+/// Provides the connections on which a node forwards requests for shards that it does not host. They are separate from
+/// the links that carry Raft messages. The forwarding node dials. The users of this interface define the protocol on
+/// these connections.
 /// </summary>
 public interface ICallConnections
 {
     /// <summary>The other members that this node knows, starting with the connected ones.</summary>
     ImmutableArray<NodeId> Peers { get; }
 
-    /// <summary>The handler for incoming connections. While it is null, the handshake declines them.</summary>
+    /// <summary>
+    /// The handler for incoming connections. While the handler is null, the handshake declines incoming connections.
+    /// </summary>
     Action<CallConnection>? AcceptHandler { set; }
 
     /// <summary>
-    /// Connects to a member. It blocks for at most one handshake timeout for each of the member's addresses.
+    /// Connects to a member. The call blocks for at most one handshake timeout for each of the member's addresses.
     /// </summary>
-    /// <returns>Null if the member is unreachable or serves no such connections, as in older releases.</returns>
+    /// <returns>
+    /// Null if the member is unreachable or does not accept such connections, for example because it runs an older
+    /// release.
+    /// </returns>
     CallConnection? Connect(NodeId peer);
 }
 
 /// <summary>
-/// A connection for forwarded requests, after its handshake. Its recipient must close it. The accepting side sends
-/// first.
+/// A connection for forwarded requests that has completed its handshake. The code that obtains the connection must
+/// close it. The accepting side sends the first bytes.
 /// </summary>
 /// <param name="Peer">The member at the other end.</param>
 /// <param name="Socket">The connected socket.</param>

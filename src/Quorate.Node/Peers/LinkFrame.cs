@@ -6,10 +6,10 @@ namespace Quorate.Node.Peers;
 // The type of a frame, in the low four bits of its kind byte. The high four bits are the format's version.
 internal enum LinkFrameKind : byte
 {
-    // A frame of NodeCore, opaque here.
+    // A frame that NodeCore has encoded. The link does not interpret the payload.
     Node = 1,
 
-    // Only shows that the sender is alive.
+    // A keepalive without a payload.
     Ping = 2,
 
     Hello = 3,
@@ -19,19 +19,19 @@ internal enum LinkFrameKind : byte
 
     // Kind 7 is retired and must not be reused.
 
-    // A one-off request that is sent instead of a Hello. The connection ends after the Answer, unless the request opens
-    // a connection for forwarded requests (PeerHandshake).
+    // A one-off request that is sent instead of a Hello. The connection ends after the Answer, unless the Question
+    // opens a connection for forwarded requests or bulk data (see PeerHandshake).
     Question = 8,
     Answer = 9,
 }
 
-// The other side has violated the peer protocol. This closes the connection, and never stops the node.
+// The other side has violated the peer protocol. The exception closes the connection, and never stops the node.
 internal sealed class PeerProtocolException(string defect) : IOException(defect);
 
 // A frame is: length u32 | crc32c of the length u32 | crc32c u32 | version and kind u8 | payload, in little-endian
-// order. The length counts the bytes after the second CRC, which covers the length and those bytes. The length has its
-// own CRC because a reader waits for that many bytes. One flipped bit could otherwise block a quiet link for hours,
-// while it appears alive.
+// order. The length counts the bytes after the second CRC, which covers the length and the counted bytes. The length
+// has its own CRC because a reader waits for that many bytes. One flipped bit could otherwise block a link with little
+// traffic for hours, while the link still appears healthy.
 internal static class LinkFrame
 {
     public const int HeaderBytes = 13;
@@ -40,7 +40,8 @@ internal static class LinkFrame
     private const int KindOffset = 12;
     private const byte Version = 2;
 
-    // This only copies. WriteChecksums computes the CRCs later, on the thread that writes the frame.
+    // Appends a frame with zeroed checksums. WriteChecksums computes the CRCs later, on the thread that writes the
+    // frame to the socket.
     public static void Append(ByteWriter to, LinkFrameKind kind, ReadOnlySpan<byte> payload)
     {
         to.U32((uint)payload.Length + 1);
@@ -50,14 +51,14 @@ internal static class LinkFrame
         to.Raw(payload);
     }
 
-    // The size of a frame that Append has written, with its header.
+    // Returns the size, including the header, of a frame that Append has written.
     public static int BytesOf(ReadOnlySpan<byte> frame) =>
         KindOffset + BinaryPrimitives.ReadInt32LittleEndian(frame);
 
     // Fills in the checksums of all frames of a buffer.
     public static void WriteChecksums(ByteWriter frames) => WriteChecksums(frames, 0, frames.Length);
 
-    // The same for the frames between two offsets.
+    // Fills in the checksums of the frames between two offsets.
     public static void WriteChecksums(ByteWriter frames, int offset, int end)
     {
         while (offset < end)
@@ -72,7 +73,8 @@ internal static class LinkFrame
         }
     }
 
-    // The length is untrusted, so it is validated before the reader allocates or waits for anything.
+    // Returns the payload length. The length is untrusted input, so it is validated before the reader allocates memory
+    // or waits for the payload.
     public static int CheckLength(ReadOnlySpan<byte> header, int maxPayload)
     {
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(header);
@@ -86,7 +88,7 @@ internal static class LinkFrame
             : throw new PeerProtocolException("the checksum of a frame's length does not match");
     }
 
-    // True if the header claims this kind. The checksums are not verified.
+    // True if the header declares this kind. The checksums are not verified.
     public static bool HasKind(ReadOnlySpan<byte> header, LinkFrameKind kind) => header[KindOffset] == ((Version << 4) | (byte)kind);
 
     public static LinkFrameKind Check(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload)
@@ -104,7 +106,8 @@ internal static class LinkFrame
     }
 }
 
-// Reads frames from a blocking stream. The caller may keep a payload, because log entries go on referring to it.
+// Reads frames from a blocking stream. Each payload is a new array that the caller may keep, because decoded log
+// entries can refer to the payload.
 internal sealed class LinkFrameReader(Stream stream)
 {
     // One read into this buffer yields many small frames. Large frames are read directly into their own arrays.

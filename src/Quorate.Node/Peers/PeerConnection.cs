@@ -3,7 +3,7 @@ using Quorate.Node.Sockets;
 
 namespace Quorate.Node.Peers;
 
-// One TCP connection to a peer, during or after its handshake. Any thread may close it, and further closes do nothing.
+// One TCP connection to a peer, during or after its handshake. Close is thread-safe and idempotent.
 internal sealed class PeerConnection : IDisposable
 {
     private readonly Socket _socket;
@@ -11,7 +11,8 @@ internal sealed class PeerConnection : IDisposable
     private int _isClosed;
     private long _lastReceivedAt = Environment.TickCount64;
 
-    // The deadline covers connecting and the whole handshake, so a peer that sends one byte a second cannot extend it.
+    // The deadline covers connecting and the whole handshake, so a peer that sends one byte a second cannot prolong the
+    // handshake.
     public PeerConnection(Socket socket, TimeSpan deadline)
     {
         _socket = socket;
@@ -27,7 +28,7 @@ internal sealed class PeerConnection : IDisposable
 
     public LinkFrameReader Reader { get; private set; } = new(Stream.Null);
 
-    // Identifies the run of the process at the other end.
+    // A random ID that the peer's process chooses at each start.
     public ulong Incarnation { get; set; }
 
     public bool IsClosed => Volatile.Read(ref _isClosed) != 0;
@@ -37,8 +38,9 @@ internal sealed class PeerConnection : IDisposable
     // Set once an event loop has found a malformed frame. The connection's remaining frames are then discarded.
     public bool HasMalformedFrame { get; set; }
 
-    // Event loop 0 tracks which peers are alive, so NodeCore.LoopsFor passes it at least one received frame per period
-    // (half a heartbeat interval). This is the last period in which it did so. Only the reader's thread uses it.
+    // Event loop 0 tracks which peers are alive. Time is divided into liveness periods of half a heartbeat interval,
+    // and NodeCore.LoopsFor routes the first received frame of each period to loop 0. This is the number of the last
+    // period in which a frame was routed there. Only the connection's reader thread uses this property.
     public long LastLivenessPeriod { get; set; } = -1;
 
     public long MillisecondsSilent => Environment.TickCount64 - Volatile.Read(ref _lastReceivedAt);
@@ -49,7 +51,7 @@ internal sealed class PeerConnection : IDisposable
         get
         {
             const int Tcp = 6; // IPPROTO_TCP.
-            const int TcpInfo = 11; // TCP_INFO: struct tcp_info, whose tcpi_rtt has microseconds.
+            const int TcpInfo = 11; // TCP_INFO: struct tcp_info, whose tcpi_rtt is in microseconds.
             const int RoundTripOffset = 68;
             if (!Platform.HasEpoll) { return null; }
             Span<byte> info = stackalloc byte[RoundTripOffset + sizeof(uint)];
@@ -85,8 +87,9 @@ internal sealed class PeerConnection : IDisposable
         MarkReceived();
     }
 
-    // The kernel would otherwise queue megabytes of bulk data ahead of high-priority frames. Bytes in flight do not
-    // count, so a high-latency link keeps its throughput.
+    // Limits the unsent bytes in the kernel's socket buffer. The kernel would otherwise queue megabytes of bulk data
+    // ahead of high-priority frames. Bytes in flight do not count toward the limit, so a high-latency link keeps its
+    // throughput.
     private void LimitUnsentBytes()
     {
         const int Tcp = 6; // IPPROTO_TCP.
@@ -95,14 +98,15 @@ internal sealed class PeerConnection : IDisposable
         try { _socket.SetRawSocketOption(Tcp, NotSentLowWater, BitConverter.GetBytes(2 * SendQueue.SliceBytes)); }
         catch (SocketException)
         {
-            // Some sandboxes lack the option. The link works without it.
+            // Some sandboxes do not support this socket option. The link works without the option.
         }
     }
 
     public void MarkReceived() => Volatile.Write(ref _lastReceivedAt, Environment.TickCount64);
 
-    // Returns how many of these bytes the socket accepts without blocking. That is 0 if it is full, uses TLS, or is
-    // broken. A later blocking write reports any error.
+    // Sends as many bytes as the socket accepts without blocking, and returns their number. Returns 0 if the socket's
+    // buffer is full, the connection is broken, or CanSendWithoutWaiting is false. A later blocking write reports any
+    // error.
     public int SendWithoutWaiting(ReadOnlySpan<byte> bytes)
     {
         if (!CanSendWithoutWaiting) { return 0; }
@@ -122,14 +126,14 @@ internal sealed class PeerConnection : IDisposable
     }
 
     // Passes ownership of the socket and the stream to the caller, after the handshake. Returns false if the connection
-    // is already closed, as after its deadline.
+    // is already closed, for example because its deadline has passed.
     public bool TryReleaseOwnership()
     {
         _deadline.Dispose();
         return Interlocked.Exchange(ref _isClosed, 1) == 0;
     }
 
-    // Also wakes any thread that is blocked in a read or write.
+    // Closes the socket, which also wakes any thread that is blocked in a read or write.
     public void Close()
     {
         if (Interlocked.Exchange(ref _isClosed, 1) != 0) { return; }

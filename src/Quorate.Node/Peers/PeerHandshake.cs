@@ -4,7 +4,7 @@ using Quorate.Core;
 
 namespace Quorate.Node.Peers;
 
-// The reason why a node refuses a connection. These numbers are on the wire, so they must never change.
+// The reason why a node refuses a connection. These values are part of the wire format, so they must never change.
 internal enum PeerRefusal : byte
 {
     Version = 1,
@@ -29,7 +29,7 @@ internal sealed class PeerRefusedException(PeerRefusal reason, string detail) : 
 }
 
 // What a connection carries: Raft messages (Link), forwarded client requests (Calls), or the files of large S3 objects
-// (Bulk). These numbers are on the wire, so they must never change.
+// (Bulk). These values are part of the wire format, so they must never change.
 internal enum PeerPurpose : byte
 {
     Link = 0,
@@ -40,8 +40,9 @@ internal enum PeerPurpose : byte
 // The dialer's identity, and the purpose of its connection.
 internal readonly record struct PeerCaller(PeerIdentity Identity, PeerPurpose Purpose);
 
-// The identity of one end of a connection. An incarnation is one run of a process. It distinguishes a restart, or a
-// second process with the same node id, from a second connection of the same process.
+// The identity of one end of a connection. The incarnation is a random ID that a process chooses at each start. The
+// incarnation distinguishes a restarted process, or a second process with the same node ID, from a second connection of
+// the same process.
 internal readonly record struct PeerIdentity(ClusterId Cluster, NodeId Node, ulong Incarnation)
 {
     public static PeerIdentity New(ClusterId cluster, NodeId node) => new(cluster, node, PeerHandshake.NewNonce());
@@ -54,19 +55,20 @@ internal readonly record struct PeerIdentity(ClusterId Cluster, NodeId Node, ulo
  * 2. The acceptor sends "QRPL" and Welcome(the same fields, the dialer's nonce), or Refusal(reason, text).
  * 3. The dialer sends Confirm(the acceptor's nonce).
  *
- * Only then does the acceptor process frames, so a recorded session or the remains of an old connection cannot be
- * replayed. None of this is authentication, which only mutual TLS provides (PeerTls).
+ * Only then does the acceptor process frames, so a recorded session or delayed data from an old connection cannot be
+ * replayed. The handshake does not authenticate the peer. Only mutual TLS does (see PeerTls).
  *
  * A Question frame in place of the Hello is a one-off request (PeerInquiry). A connection for forwarded requests
- * (calls) or bulk data also begins with a Question, which has CallsMarker, the purpose and the fields of a Hello. The
- * Answer then carries the Welcome. A release without such connections sends an empty answer, as it does to any unknown
- * question.
+ * (calls) or bulk data also begins with a Question, which contains CallsMarker, the purpose and the fields of a Hello.
+ * The Answer then carries the Welcome. A release that does not support such connections sends an empty answer, as it
+ * does to any unknown question.
  */
 internal static class PeerHandshake
 {
     public const int MaxPayload = 512;
     private const ushort Version = 1;
-    // The first byte of a question that opens a connection for calls. The purpose follows it.
+    // The first byte of a Question that opens a connection for forwarded requests or bulk data. The next byte is the
+    // PeerPurpose.
     private const byte CallsMarker = 0x43;
     private const int PurposeBytes = 2;
     private static readonly byte[] Magic = "QRPL"u8.ToArray();
@@ -81,7 +83,7 @@ internal static class PeerHandshake
         return BitConverter.ToUInt64(bytes) | 1; // 0 means "none".
     }
 
-    // Runs the dialer's side. Returns the acceptor's incarnation, or 0 if it does not serve this purpose.
+    // Runs the dialer's side. Returns the acceptor's incarnation, or 0 if the acceptor does not serve this purpose.
     public static ulong Dial(
         Stream stream, LinkFrameReader reader, PeerIdentity self, NodeId peer, PeerPurpose purpose = PeerPurpose.Link)
     {
@@ -118,8 +120,8 @@ internal static class PeerHandshake
         return Expect(reader, LinkFrameKind.Answer, PeerOptions.MaxAnswerBytes);
     }
 
-    // Runs the acceptor's side. A refusal is sent and then thrown. Returns the dialer, or null if it only asked a
-    // question, which has been answered.
+    // Runs the acceptor's side. If the dialer is refused, this sends a Refusal frame and throws PeerRefusedException.
+    // Returns the dialer, or null if the dialer only sent a question, which has then been answered.
     public static PeerCaller? Accept(
         Stream stream, LinkFrameReader reader, PeerIdentity self, Func<NodeId, bool> isPeer,
         Func<ReadOnlyMemory<byte>, byte[]>? answer, Func<PeerPurpose, bool> acceptsPurpose)
@@ -182,8 +184,9 @@ internal static class PeerHandshake
         return new PeerRefusedException(reason, text.Length > 200 ? text[..200] : text);
     }
 
-    // Peeks at the first bytes of a connection, and returns the node that the dialer claims to be and whether it
-    // connects for calls. Returns null if more bytes are needed, and NodeId.None if this is not a peer's handshake.
+    // Peeks at the first bytes of a connection. Returns the node that the dialer claims to be, and whether the
+    // connection is for forwarded requests or bulk data. Returns null if more bytes are needed, and NodeId.None if the
+    // bytes are not a peer handshake.
     public static (NodeId Node, bool IsForCalls)? PeekCaller(ReadOnlySpan<byte> start)
     {
         const int HelloBytes = 42;

@@ -5,8 +5,8 @@ using Quorate.Node.Logging;
 namespace Quorate.Node.Peers;
 
 /// <summary>
-/// Queries a node on its peer port without being its peer. A joining node needs this, because it knows no node ids yet,
-/// not even its own.
+/// Sends a one-off request (a question) to a node's peer port, without being a peer of that node. A joining node uses
+/// this class, because the joining node knows no node IDs yet, not even its own.
 /// </summary>
 /// <remarks>
 /// TLS applies as on other peer connections. If the node requires certificates, the caller needs one from the peers'
@@ -15,8 +15,8 @@ namespace Quorate.Node.Peers;
 public static class PeerInquiry
 {
     /// <summary>Sends a question, and blocks until the answer arrives.</summary>
-    /// <param name="streams">Creates the stream, as for links.</param>
-    /// <param name="address">The node's peer address. Its node id is ignored.</param>
+    /// <param name="streams">Creates the plaintext or TLS stream, in the same way as for peer links.</param>
+    /// <param name="address">The node's peer address. The node ID in the address is ignored.</param>
     /// <param name="question">At most 512 bytes, which this class does not interpret.</param>
     /// <param name="timeout">The time limit for the whole exchange.</param>
     /// <exception cref="IOException">No answer arrived.</exception>
@@ -42,11 +42,12 @@ public static class PeerInquiry
     }
 
     /// <summary>
-    /// Answers questions on the peer port of a server whose node has not started yet. It refuses all other connections.
+    /// Answers questions on the peer port of a server whose node has not started yet. All other connections are
+    /// refused.
     /// </summary>
-    /// <param name="options">Where to listen, and <see cref="PeerOptions.QuestionHandler"/>.</param>
+    /// <param name="options">The addresses to listen on, and the <see cref="PeerOptions.QuestionHandler"/>.</param>
     /// <param name="log">Receives refusals and failures.</param>
-    /// <returns>Disposing it closes the port.</returns>
+    /// <returns>The listener. Disposing the listener closes the port.</returns>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static IDisposable Listen(PeerOptions options, INodeLog log)
     {

@@ -12,12 +12,13 @@ internal readonly record struct PeerLinkCounts(
  * thread that has dialed or accepted a connection attaches it to the link, and then reads from it.
  *
  * There are two lanes (SendQueue): high-priority system frames, and bulk frames. The frames of each lane are sent in
- * order while a connection lasts. They are dropped if their lane is full or there is no connection. Raft resends what
- * matters, and a queue of stale frames would only delay it.
+ * order while a connection lasts. A frame is dropped if its lane is full or there is no connection. Raft retransmits
+ * the messages that it still needs, and a queue of stale frames would only delay those retransmissions.
  */
 internal sealed class PeerLink
 {
-    // The sender writes a frame up to this size itself, because its checksum and its copy cost less than a wake-up.
+    // A caller of Send writes a frame of up to this size to the socket directly, because checksumming and copying such
+    // a frame costs less than waking the writer thread.
     private const int MaxDirectBytes = 32 * 1024;
     private const int SmallBytes = 4096;
 
@@ -33,7 +34,7 @@ internal sealed class PeerLink
     private readonly SendQueue _queue;
     private PeerConnection? _connection;
 
-    // While it is true, the writer thread is idle, so a sender may write to the socket under _gate.
+    // While this flag is true, the writer thread is idle, so a caller of Send may write to the socket under _gate.
     private bool _writerWaits;
     private bool _hasReportedLoss;
     private bool _isClosing;
@@ -65,7 +66,7 @@ internal sealed class PeerLink
 
     public NodeId Peer { get; }
 
-    // It may change while the node runs. The next connection attempt uses the new address.
+    // The address may change while the node runs. The next connection attempt uses the new address.
     public PeerAddress Address { get; set; }
 
     public PeerLinkCounts Counts
@@ -83,19 +84,19 @@ internal sealed class PeerLink
         }
     }
 
-    // The sent frames that did not wake the send thread.
+    // The number of frames that Send wrote to the socket directly, without waking the writer thread.
     public long DirectFrames
     {
         get { lock (_gate) { return _directFrames; } }
     }
 
-    // The round-trip time of the current connection; null without one.
+    // The round-trip time of the current connection; null if there is no connection.
     public TimeSpan? RoundTrip
     {
         get { lock (_gate) { return _connection?.RoundTrip; } }
     }
 
-    // Sends or queues a copy of the frame, or drops it. It never waits for the network. Thread-safe.
+    // Sends the frame, queues a copy of it, or drops it. Never waits for the network. Thread-safe.
     public void Send(ReadOnlySpan<byte> frame, bool isSystem)
     {
         Invariant.Holds(frame.Length <= _options.MaxFrameBytes, $"a frame of {frame.Length} bytes for {Peer}");
@@ -121,7 +122,7 @@ internal sealed class PeerLink
         _receiver.Disconnected(Peer);
     }
 
-    // Makes a connection the current one. Returns null, or the reason for refusing it.
+    // Makes a connection the link's current connection. Returns null on success, or the reason for refusing it.
     public PeerRefusal? Attach(PeerConnection connection)
     {
         PeerConnection? replaced;
@@ -129,9 +130,10 @@ internal sealed class PeerLink
         {
             if (_isClosing) { return PeerRefusal.UnknownNode; }
 
-            // Two processes with one id would take the link from each other forever. A connection with recent traffic
-            // belongs to a live process, so a connection from another process (another incarnation) is refused. A
-            // restarted node gets in on a later attempt, because its predecessor's connection stays silent.
+            // Two processes with the same node ID would keep replacing each other's connection. A connection with
+            // recent traffic belongs to a live process, so a connection from another process (another incarnation) is
+            // refused. A restarted node is accepted on a later attempt, because no more data arrives on the connection
+            // of its previous incarnation.
             replaced = _connection;
             if (replaced is not null && replaced.Incarnation != connection.Incarnation &&
                 replaced.MillisecondsSilent < 2 * _options.PingInterval.TotalMilliseconds)
@@ -156,7 +158,7 @@ internal sealed class PeerLink
         return null;
     }
 
-    // Closes a connection. The link changes only if this is still its current connection.
+    // Closes a connection. The link changes only if that connection is still the current connection.
     public void Detach(PeerConnection connection, string reason)
     {
         bool isCurrent;
@@ -172,15 +174,15 @@ internal sealed class PeerLink
             }
         }
 
-        // Closing wakes the reader, which calls Detach too. It comes after the block above so that this reason is
-        // logged.
+        // Closing the connection wakes the reader, which calls Detach too. The connection is closed after the block
+        // above, so that this call's reason is logged instead of the reader's reason.
         connection.Close();
         if (!isCurrent) { return; }
         _receiver.Disconnected(Peer);
         _onChanged(this, connection, reason);
     }
 
-    // Reads an attached connection until it ends. Returns why it ended.
+    // Reads frames from an attached connection until the connection ends. Returns the reason why it ended.
     public string ReadFrames(PeerConnection connection)
     {
         string reason = "closed by the peer";
@@ -249,7 +251,7 @@ internal sealed class PeerLink
         if (connection is not null) { Detach(connection, "closed here"); }
     }
 
-    // Sleeps between two attempts to connect; false if the link is closing.
+    // Sleeps between two connection attempts. Returns false if the link is closing.
     public bool PauseBeforeDial(TimeSpan pause)
     {
         long deadline = Environment.TickCount64 + (long)pause.TotalMilliseconds;
@@ -267,14 +269,15 @@ internal sealed class PeerLink
 
     public bool Join(TimeSpan timeout) => _writer.Join(timeout);
 
-    // Blocks the reader while too many of its bytes wait for the loops. TCP's flow control then slows the peer down.
+    // Blocks the reader while too many received bytes wait for the event loops. TCP's flow control then slows the peer
+    // down.
     private void ReserveReceiveBytes(int bytes)
     {
         // Small frames, such as heartbeats, votes and acknowledgements, get extra room that large frames cannot fill.
         long limit = _options.ReceiveQueueBytes + (bytes <= SmallBytes ? _options.ReceiveQueueBytes / 16L : 0);
         lock (_receiveGate)
         {
-            // If nothing waits, a frame of any size is admitted.
+            // If no bytes are waiting, a frame of any size is admitted.
             while (!_isAborted && _waitingReceiveBytes > 0 && _waitingReceiveBytes + bytes > limit)
             {
                 _readerWaits = true;
@@ -286,8 +289,9 @@ internal sealed class PeerLink
         }
     }
 
-    // The caller holds the lock, the frame is the only one queued, and the writer sleeps. Returns false if the writer
-    // must send the rest of the frame. The writer then also sees any error.
+    // Writes the only queued frame to the socket without blocking. The caller must hold _gate, and the writer thread
+    // must be idle. Returns false if the writer thread must send the rest of the frame. The writer thread then also
+    // detects any socket error.
     private bool TrySendDirectly(PeerConnection connection)
     {
         if (!connection.CanSendWithoutWaiting) { return false; }
@@ -311,9 +315,9 @@ internal sealed class PeerLink
         catch (Exception e) { _receiver.Failed(e); }
     }
 
-    // Disconnects from the peer while an event loop is stalled. Pings bypass the loops, so the peer would otherwise
-    // consider this node alive and wait for it forever. The writer thread does this, because a disk that blocks the
-    // loop may block the whole thread pool too.
+    // Disconnects from the peer while an event loop is stalled. Pings bypass the event loops, so the peer would
+    // otherwise consider this node alive and wait for it forever. The writer thread disconnects, because a disk that
+    // blocks the loop may block the whole thread pool too.
     private void DisconnectWhileStalled(PeerConnection? connection)
     {
         if (connection is not null) { Detach(connection, "a loop of this member is stalled"); }
@@ -336,7 +340,8 @@ internal sealed class PeerLink
         }
     }
 
-    // Waits until there are frames or a ping is due, and takes the next slice. Returns false once the link is closed.
+    // Waits until there are frames or a ping is due, and takes the next batch of frames. Returns false once the link is
+    // closing and its queue is empty.
     private bool NextBatch(out PeerConnection? connection, out FrameSlice slice)
     {
         (connection, slice) = (null, default);

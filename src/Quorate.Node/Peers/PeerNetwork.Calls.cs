@@ -55,8 +55,8 @@ internal sealed partial class PeerNetwork : ICallConnections
     // Shuts down the call connections that a peer has dialed. The readers on both sides see the end of the stream.
     private void CloseCallsFrom(NodeId peer) => CloseCalls(open => open.Connection.Peer == peer && !open.IsDialed);
 
-    // A machine that loses power closes no connections. A link to a new run of the peer's process (a new incarnation)
-    // proves that the connections of earlier runs are dead.
+    // A machine that loses power does not close its connections. A link to a new incarnation of the peer's process
+    // proves that the connections of earlier incarnations are dead.
     private void CloseStaleCalls(NodeId peer, ulong incarnation) =>
         CloseCalls(open => open.Connection.Peer == peer && open.Incarnation != incarnation);
 
@@ -74,7 +74,7 @@ internal sealed partial class PeerNetwork : ICallConnections
             try { connection.Socket.Shutdown(SocketShutdown.Both); }
             catch (Exception e) when (PeerErrors.IsConnectionError(e))
             {
-                // It has ended already.
+                // The connection has already ended.
             }
         }
     }

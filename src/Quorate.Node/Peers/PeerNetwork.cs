@@ -8,9 +8,9 @@ using Quorate.Node.Logging;
 namespace Quorate.Node.Peers;
 
 /*
- * A node's connections to its peers: the listeners, one link per peer, and the threads that dial peers. Of two nodes,
- * the one with the smaller id dials. Each pair thus has one connection, for both directions, and simultaneous dials
- * cannot race.
+ * A node's connections to its peers: the listeners, one link per peer, and the threads that dial peers. In each pair of
+ * nodes, the node with the smaller ID dials. Each pair thus has one connection, for both directions, and simultaneous
+ * dials cannot race.
  */
 internal sealed partial class PeerNetwork : IDisposable
 {
@@ -28,8 +28,8 @@ internal sealed partial class PeerNetwork : IDisposable
     private volatile ImmutableSortedDictionary<NodeId, PeerLink> _links = ImmutableSortedDictionary<NodeId, PeerLink>.Empty;
     private volatile bool _isClosing;
 
-    // Binds at once, so that a port conflict is reported before anything else starts. Start begins to accept
-    // connections, and SetPeer to dial.
+    // Binds the listeners immediately, so that a port conflict is reported before anything else starts. Connections are
+    // accepted only after Start, and a peer is dialed only after SetPeer.
     public PeerNetwork(
         PeerIdentity self, PeerOptions options, IPeerReceiver receiver, INodeLog log, MemberClock? logClock = null)
     {
@@ -55,7 +55,7 @@ internal sealed partial class PeerNetwork : IDisposable
         foreach (Socket listener in _listeners) { Spawn("quorate-accept", () => AcceptLoop(listener)); }
     }
 
-    // Adds a peer, or changes the address of one.
+    // Adds a peer, or changes the address of a known peer.
     public void SetPeer(PeerAddress address)
     {
         Invariant.Holds(address.Node != _self.Node, $"{address.Node} is no peer of itself");
@@ -79,7 +79,7 @@ internal sealed partial class PeerNetwork : IDisposable
         }
     }
 
-    // Forgets a peer: its connection ends and it is refused from now on.
+    // Removes a peer. Its connection is closed, and its new connections are refused.
     public void RemovePeer(NodeId peer)
     {
         PeerLink? link;
@@ -94,8 +94,8 @@ internal sealed partial class PeerNetwork : IDisposable
         link.Abort();
     }
 
-    // Thread-safe. A system frame has high priority: it overtakes queued bulk frames, and is never dropped because of
-    // them.
+    // Sends a frame to a peer. Thread-safe. A system frame has high priority: it overtakes queued bulk frames, and is
+    // never dropped because the bulk lane is full.
     public void Send(NodeId to, ReadOnlySpan<byte> frame, bool isSystem = false)
     {
         if (_links.TryGetValue(to, out PeerLink? link))
@@ -108,7 +108,7 @@ internal sealed partial class PeerNetwork : IDisposable
         }
     }
 
-    // Sends what is queued and closes, within the timeout.
+    // Sends the queued frames and then closes all links, within the timeout.
     public void Close(TimeSpan timeout)
     {
         long deadline = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
@@ -118,7 +118,7 @@ internal sealed partial class PeerNetwork : IDisposable
         Abort(deadline);
     }
 
-    // Closes at once; queued frames are lost.
+    // Closes all links immediately. Queued frames are lost.
     public void Dispose()
     {
         StopAccepting();
@@ -152,7 +152,7 @@ internal sealed partial class PeerNetwork : IDisposable
             listeners.Add(listener);
             try
             {
-                // The wildcard address includes IPv4, as on the client port.
+                // The IPv6 wildcard address also accepts IPv4 connections, as on the client port.
                 if (address.Address.Equals(IPAddress.IPv6Any)) { listener.DualMode = true; }
                 listener.Bind(address);
                 listener.Listen(128);
@@ -380,7 +380,7 @@ internal sealed partial class PeerNetwork : IDisposable
 
     private void LogLimited(string name, string subject, params ReadOnlySpan<LogField> fields)
     {
-        // Operators look for connects and disconnects, so these may be logged more often.
+        // Operators search the log for connects and disconnects, so these two events have a higher rate limit.
         LineLimiter limiter = name is "peer-connected" or "peer-disconnected" ? _changeLimiter : _limiter;
         if (!limiter.MayWrite($"{name} {subject}", out long suppressed)) { return; }
         _log.Write(

@@ -12,13 +12,15 @@ namespace Quorate.Node.Peers;
 /// <param name="IsTls">True if the peer uses TLS on this port.</param>
 public sealed record PeerAddress(NodeId Node, string Host, int Port, bool IsTls = false)
 {
-    /// <summary>The peer's next address, which is dialed if this one fails; null if there is none.</summary>
+    /// <summary>
+    /// The peer's next address, which is dialed if this address fails; null if there is no further address.
+    /// </summary>
     public PeerAddress? Next { get; init; }
 
-    /// <summary><c>host:port</c>, an IPv6 address in brackets.</summary>
+    /// <summary>The address as <c>host:port</c>. An IPv6 address is enclosed in brackets.</summary>
     public string HostAndPort => Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
 
-    /// <summary>This address and all that come after it.</summary>
+    /// <summary>This address, followed by all addresses in the <see cref="Next"/> chain.</summary>
     public IEnumerable<PeerAddress> All
     {
         get
@@ -53,20 +55,21 @@ public sealed record PeerOptions
     public int MaxFrameBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum bytes of normal-priority (bulk) frames that wait for one peer's connection; newer ones are dropped.
-    /// High-priority (system) frames have a queue of the same size. Default: 64 MiB.
+    /// The maximum total size of the normal-priority (bulk) frames that are queued for one peer. Further frames are
+    /// dropped. High-priority (system) frames have a separate queue of the same size. Default: 64 MiB.
     /// </summary>
     public int SendQueueBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum bytes from one peer that wait for the event loops; beyond it the peer's connection is not read.
-    /// Small frames may exceed it by a sixteenth, and a single frame of any size is accepted if nothing waits. Default:
-    /// 1/32 of the memory, from 64 MiB to 256 MiB.
+    /// The maximum total size of one peer's frames that wait for the event loops. At this limit, the node stops reading
+    /// from the peer's connection. Small frames may exceed the limit by a sixteenth, and a single frame of any size is
+    /// accepted if no other frame is waiting. Default: 1/32 of the memory, from 64 MiB to 256 MiB.
     /// </summary>
     public int ReceiveQueueBytes { get; init; } = ServerMemory.PeerFrameBudget;
 
     /// <summary>
-    /// The time limit for connecting and the handshake. Default: 2 s, for two round trips and a lost packet.
+    /// The time limit for connecting and the handshake. Default: 2 s, which allows for two round trips and a lost
+    /// packet.
     /// </summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
@@ -74,14 +77,15 @@ public sealed record PeerOptions
     public TimeSpan PingInterval { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// A connection is closed if nothing arrives, or nothing can be sent, for this long. Default: 3 s, or six pings.
+    /// A connection is closed if nothing arrives, or nothing can be sent, for this long. Default: 3 s, which is six
+    /// ping intervals.
     /// </summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>The minimum backoff before a reconnect. The backoff doubles, with jitter. Default: 50 ms.</summary>
     public TimeSpan MinReconnectDelay { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The maximum backoff before a reconnect. Default: 1 s, an election timeout.</summary>
+    /// <summary>The maximum backoff before a reconnect. Default: 1 s, which is one election timeout.</summary>
     public TimeSpan MaxReconnectDelay { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
@@ -97,14 +101,15 @@ public sealed record PeerOptions
 
     /// <summary>
     /// Answers a question (a one-off request on the peer port) from a caller that need not be a peer
-    /// (<see cref="PeerInquiry"/>). It must be thread-safe, and return at most <see cref="MaxAnswerBytes"/>. Default:
-    /// null, which refuses questions.
+    /// (<see cref="PeerInquiry"/>). The handler must be thread-safe, and must return at most
+    /// <see cref="MaxAnswerBytes"/> bytes. Default: null, which refuses questions.
     /// </summary>
     public Func<ReadOnlyMemory<byte>, byte[]>? QuestionHandler { get; init; }
 
     /// <summary>
-    /// Answers the questions that only members may ask, and returns null for all others. It is not called for a caller
-    /// whose TLS certificate matches no member's host. Default: null, there are no such questions.
+    /// Answers the questions that only members may ask, and returns null for all other questions. The handler is not
+    /// called for a caller whose TLS certificate matches no member's host. Default: null, which means that there are no
+    /// such questions.
     /// </summary>
     public Func<ReadOnlyMemory<byte>, byte[]?>? MemberQuestionHandler { get; init; }
 

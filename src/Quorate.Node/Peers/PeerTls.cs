@@ -38,15 +38,16 @@ public static class PeerTls
         : dialed is null && listensWithTls ? Accept(socket, certificates)
         : new NetworkStream(socket, ownsSocket: true);
 
-    // Returns the reason why a dialer cannot be the member that it claims to be, or null. A dialer that was not asked
-    // for a certificate is trusted, as on a plaintext link.
+    // Returns the reason why a dialer cannot be the member that it claims to be, or null. A dialer that was not
+    // required to present a certificate is trusted, as on a plaintext link.
     internal static string? FindHostMismatch(Stream stream, PeerAddress member) =>
         stream is SslStream { RemoteCertificate: X509Certificate2 certificate } && !member.All.Any(address => TlsMaterial.MatchesHost(certificate, address.Host))
             ? $"the certificate '{certificate.Subject}' is for {TlsMaterial.HostsOf(certificate)}, not for "
                 + $"{string.Join(" or ", member.All.Select(static a => a.Host))}, the address of {member.Node}"
             : null;
 
-    // False for a caller whose certificate is for no member's host, such as a client's from the same authority.
+    // False if the caller's certificate is not valid for any member's host. An example is a client certificate from the
+    // same certificate authority.
     internal static bool MayBeMember(Stream stream, IEnumerable<PeerAddress> members) =>
         stream is not SslStream { RemoteCertificate: not null }
         || members.Any(member => FindHostMismatch(stream, member) is null);
@@ -86,8 +87,8 @@ public static class PeerTls
         }
     }
 
-    // Registers the connection, so that it is shut down if its certificate is revoked. That wakes the owner of the
-    // socket, which then closes it.
+    // Returns a callback that registers the connection, so that the socket is shut down if the peer's certificate is
+    // revoked. The shutdown wakes the socket's owner, which then closes the socket.
     private static Action<RemoteChain> RevocationTracker(Socket socket, CertificateReloader certificates) =>
         chain => certificates.Track(chain, () => socket.SafeHandle.IsClosed, () =>
         {
@@ -137,7 +138,8 @@ public static class PeerTls
 
     private static int Peek(Socket socket, Span<byte> into) => socket.Receive(into, SocketFlags.Peek);
 
-    // Wraps any exception from the TLS library, because remote input may end the connection but never the node.
+    // Wraps any exception from the TLS library, because remote input may close the connection but must never stop the
+    // node.
     private static PeerTlsException WrapFailure(TlsRejection? rejection, Exception e, string fallbackMessage)
     {
         if (rejection is var (kind, text)) { return new PeerTlsException(kind, text, e); }

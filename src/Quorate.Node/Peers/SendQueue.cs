@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Node.Peers;
 
-// Whole frames for one write to a socket. The socket has already accepted the first `Sent` bytes.
+// A batch of whole frames for one write to a socket. The socket has already accepted the first `Sent` bytes.
 internal readonly record struct FrameSlice(ByteWriter Frames, int Start, int End, int Sent = 0)
 {
     public int Length => End - Start;
@@ -15,26 +15,27 @@ internal readonly record struct FrameSlice(ByteWriter Frames, int Start, int End
 /*
  * The frames that wait for one peer, in two lanes. The system lane has priority, and carries the frames of the system
  * shards (the cluster's metadata and the keyspace `default`), messages about the member itself, and pings. The bulk
- * lane carries the rest. Each lane keeps its order and has its own limit. The writer takes frames in slices, so that a
- * system frame need not wait for all queued bulk data. The link's lock guards every call. Only the writer calls Take,
- * and it may read a slice without the lock.
+ * lane carries the rest. Each lane keeps its order and has its own limit. The writer thread takes frames in batches of
+ * limited size, so that a system frame need not wait for all queued bulk data. The link's lock guards every call. Only
+ * the writer thread calls Take, and that thread may read the returned batch without the lock.
  */
 internal sealed class SendQueue(long maxLaneBytes)
 {
-    // A slice ends with the frame that reaches this size.
+    // The target size of one socket write. A batch ends with the first frame that brings the batch to this size.
     public const int SliceBytes = 256 * 1024;
 
-    // After this many system bytes in a row, one bulk slice follows, so that the system lane cannot starve the other.
+    // After this many consecutive bytes from the system lane, one bulk batch is sent, so that the system lane cannot
+    // starve the bulk lane.
     public const int MaxSystemStreakBytes = 4 * SliceBytes;
 
     private readonly Lane _system = new();
     private readonly Lane _bulk = new();
-    // The socket has accepted the first _partlySentBytes of this lane's first frame, so that frame must go next.
+    // The lane whose first frame the socket has partly accepted (_partlySentBytes). That frame must be sent next.
     private Lane? _partlySent;
     private int _partlySentBytes;
     private long _systemStreak;
 
-    // Includes the slice that is being written.
+    // The size of both lanes' buffers, including the batch that is being written.
     public long Bytes => _system.Bytes + _bulk.Bytes;
 
     public bool HasFrames => _system.HasFrames || _bulk.HasFrames;
@@ -47,7 +48,8 @@ internal sealed class SendQueue(long maxLaneBytes)
         return true;
     }
 
-    // Computes the checksums of the only queued frame, for a sender that writes it itself and then calls MarkSent.
+    // Computes the checksums of the only queued frame, and returns the frame. The caller writes the frame to the socket
+    // directly, and then calls MarkSent.
     public ReadOnlySpan<byte> ChecksumOnlyFrame()
     {
         _partlySent = _system.HasFrames ? _system : _bulk;
@@ -56,7 +58,8 @@ internal sealed class SendQueue(long maxLaneBytes)
         return _partlySent.Incoming.Written;
     }
 
-    // Returns true if the socket took the whole frame. Otherwise the next slice begins with the rest of it.
+    // Records how many bytes the socket has accepted. Returns true if the socket accepted the whole frame. Otherwise
+    // the next batch begins with the rest of the frame.
     public bool MarkSent(int bytes)
     {
         _partlySentBytes = bytes;
@@ -65,7 +68,7 @@ internal sealed class SendQueue(long maxLaneBytes)
         return true;
     }
 
-    // Returns the next frames to write. HasFrames must be true. The slice is valid until EndWrite.
+    // Returns the next frames to write. HasFrames must be true. The batch is valid until EndWrite.
     public FrameSlice Take()
     {
         bool isBulkDue = _bulk.HasFrames && (!_system.HasFrames || _systemStreak >= MaxSystemStreakBytes);
@@ -77,14 +80,14 @@ internal sealed class SendQueue(long maxLaneBytes)
         return slice;
     }
 
-    // The writer has finished with its slice.
+    // Called when the writer thread has finished writing its batch.
     public void EndWrite()
     {
         _system.EndWrite();
         _bulk.EndWrite();
     }
 
-    // Forgets all frames that the writer has not taken.
+    // Discards all frames that the writer thread has not taken.
     public void Drop()
     {
         _system.Drop();
@@ -92,19 +95,19 @@ internal sealed class SendQueue(long maxLaneBytes)
         (_partlySent, _partlySentBytes, _systemStreak) = (null, 0, 0);
     }
 
-    // Senders append to one buffer while the writer works through the other.
+    // Double buffering: senders append to one buffer while the writer thread sends the contents of the other buffer.
     private sealed class Lane
     {
         private const int InitialBufferBytes = 16 * 1024;
         private const int MaxRetainedBytes = 4 * 1024 * 1024;
 
         private ByteWriter _writing = new(InitialBufferBytes);
-        // The bytes of _writing that were taken or dropped. It is always a frame boundary within that buffer.
+        // The number of bytes in _writing that were taken or dropped. This offset is always a frame boundary.
         private int _taken;
 
         public ByteWriter Incoming { get; private set; } = new(InitialBufferBytes);
 
-        // The limit bounds memory, so a buffer counts until all of it is written.
+        // The lane's limit bounds memory use, so a whole buffer counts until its last frame has been written.
         public long Bytes => (long)Incoming.Length + _writing.Length;
 
         public bool HasFrames => Incoming.Length > 0 || _taken < _writing.Length;

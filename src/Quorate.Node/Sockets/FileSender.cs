@@ -4,14 +4,17 @@ using Quorate.Node.Files;
 
 namespace Quorate.Node.Sockets;
 
-/// <summary>Sends parts of files without copying them. It needs <see cref="Platform.HasSendFile"/>.</summary>
+/// <summary>
+/// Sends ranges of files without copying them through user space. Requires <see cref="Platform.HasSendFile"/>.
+/// </summary>
 internal static class FileSender
 {
     /// <summary>
-    /// Sends the protocol's header bytes (the frame) and then a part of a file, as far as a non-blocking socket accepts
-    /// them. It may wait for the disk. The caller sends the rest as usual, and learns of any error in that way.
+    /// Sends a protocol header (<paramref name="frame"/>) and then a range of a file, as far as the non-blocking socket
+    /// accepts the bytes. The call may block on the disk. The caller sends the remaining bytes with an ordinary write,
+    /// which also reports any error.
     /// </summary>
-    /// <returns>The bytes that were sent, including those of the frame. It is 0 if the file is encrypted.</returns>
+    /// <returns>The number of bytes sent, including the header; 0 if the file is encrypted.</returns>
     public static int SendNow(Socket socket, ReadOnlySpan<byte> frame, IFile file, long offset, int count)
     {
         if (file is not RealFile plain) { return 0; }

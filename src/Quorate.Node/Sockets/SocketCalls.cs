@@ -5,8 +5,8 @@ using Quorate.Node.Files;
 
 namespace Quorate.Node.Sockets;
 
-// The Linux calls (epoll(7), recv(2), send(2)) with which one thread both waits for sockets and serves them. The class
-// library's sockets wait on one thread and run their continuations on others.
+// The Linux calls (epoll(7), recv(2), send(2)) with which one thread both waits for sockets and serves them. In
+// contrast, .NET's Socket class waits on one thread and runs the continuations on other threads.
 internal static partial class SocketCalls
 {
     public const uint Readable = 0x1; // EPOLLIN.
@@ -24,7 +24,8 @@ internal static partial class SocketCalls
     private const int MoreFlag = 0x8000; // MSG_MORE.
     private const int CloseOnExec = 0x80000;
 
-    // In struct epoll_event the 64 bits of data follow 32 bits of events, with a gap except on x86-64.
+    // In struct epoll_event, 64 bits of data follow 32 bits of events. There is padding between them, except on x86-64.
+    // The offset is in 32-bit words.
     private static readonly int DataOffset = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 1 : 2;
 
     /// <exception cref="IOException">The system is out of file descriptors or memory.</exception>
@@ -42,7 +43,8 @@ internal static partial class SocketCalls
     // Rearms a registration, so that its current readiness is reported again.
     public static void Rearm(SafeFileHandle poll, SafeHandle subject, uint events, long data) => _ = Control(poll, ControlModify, subject, events, data);
 
-    // Waits for events, and returns as many as fit into `found`. Returns 0 if a signal interrupted the wait.
+    // Waits for events, stores as many as fit into `ready`, and returns their number. Returns 0 if a signal interrupted
+    // the wait.
     public static int WaitForEvents(SafeFileHandle poll, Span<(uint Events, long Data)> ready)
     {
         Span<uint> items = stackalloc uint[4 * ready.Length];
@@ -63,7 +65,7 @@ internal static partial class SocketCalls
         return received >= 0 ? (int)received : -Marshal.GetLastPInvokeError();
     }
 
-    // Returns the number of bytes accepted, or the negated errno. With `moreFollows`, the kernel may hold them back to
+    // Returns the number of bytes accepted, or the negated errno. With `moreFollows`, the kernel may delay the bytes to
     // fill a packet.
     public static int Send(SafeSocketHandle socket, ReadOnlySpan<byte> bytes, bool moreFollows)
     {

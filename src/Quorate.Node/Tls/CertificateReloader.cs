@@ -8,12 +8,12 @@ namespace Quorate.Node.Tls;
 
 /// <summary>
 /// Reloads certificates while the server runs. A handshake that begins a second or more after the last check reads the
-/// files again. Open connections keep their certificates, unless those are revoked. Thread-safe.
+/// files again. Open connections keep their certificates, unless a certificate is revoked. Thread-safe.
 /// </summary>
 /// <remarks>
-/// If the files are unusable, as when only half of a pair has been replaced, the old certificates stay in use, and each
-/// such state is logged once. The class compares contents instead of modification times, so it also notices switched
-/// symbolic links and restored old files.
+/// If the files are unusable, for example because a certificate has been replaced but its key has not, the old
+/// certificates stay in use, and each distinct failure is logged once. The class compares contents instead of
+/// modification times, so it also notices switched symbolic links and restored old files.
 /// </remarks>
 public sealed class CertificateReloader
 {
@@ -29,15 +29,15 @@ public sealed class CertificateReloader
     private volatile TlsMaterial _material;
     private long _lastCheck;
 
-    // Identifies the unusable state of the files at the last check, so that it is logged once. Empty if they were
-    // usable.
+    // Identifies the failure at the last check (the files' digest or the read error), so that each failure is logged
+    // once. Empty if the files were usable.
     private string _unusableState = "";
 
     /// <summary>Reads the files.</summary>
     /// <param name="options">The files and the TLS settings.</param>
-    /// <param name="name">The side, for log messages: <c>client</c> or <c>peer</c>.</param>
-    /// <param name="log">Gets a message for each reload, and for unusable files.</param>
-    /// <param name="clock">For tests.</param>
+    /// <param name="name">The kind of port, for log messages: <c>client</c> or <c>peer</c>.</param>
+    /// <param name="log">Receives a message for each reload, and for unusable files.</param>
+    /// <param name="clock">The clock, which tests replace; null for the real clock.</param>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
     public CertificateReloader(TlsIdentity options, string name, INodeLog log, TimeProvider? clock = null)
     {
@@ -58,12 +58,13 @@ public sealed class CertificateReloader
     public TlsIdentity Options { get; }
 
     /// <summary>
-    /// Returns the options for accepting a connection, from the current files. They have no application protocols.
+    /// Returns the options for accepting a connection, from the current files. The options list no application
+    /// protocols (ALPN).
     /// </summary>
     /// <param name="onRejected">
-    /// Gets the reason if the client's certificate is rejected, which fails the handshake.
+    /// Receives the reason if the client's certificate is rejected, which fails the handshake.
     /// </param>
-    /// <param name="onAccepted">Gets the other side's chain, if there is a revocation list.</param>
+    /// <param name="onAccepted">Receives the client's certificate chain, if a revocation list is configured.</param>
     public SslServerAuthenticationOptions ForServer(
         Action<TlsRejection> onRejected, Action<RemoteChain>? onAccepted = null) =>
             Current().ForServer(onRejected, onAccepted);
@@ -71,21 +72,23 @@ public sealed class CertificateReloader
     /// <summary>Returns the options for connecting to a server, from the current files.</summary>
     /// <param name="host">The server's host name or IP address.</param>
     /// <param name="onRejected">
-    /// Gets the reason if the server's certificate is rejected, which fails the handshake.
+    /// Receives the reason if the server's certificate is rejected, which fails the handshake.
     /// </param>
-    /// <param name="onAccepted">Gets the other side's chain, if there is a revocation list.</param>
+    /// <param name="onAccepted">Receives the server's certificate chain, if a revocation list is configured.</param>
     public SslClientAuthenticationOptions ForClient(
         string host, Action<TlsRejection> onRejected, Action<RemoteChain>? onAccepted = null) =>
         Current().ForClient(host, onRejected, onAccepted);
 
-    /// <summary>Registers a connection for <see cref="CloseRevoked"/>, which forgets it once it is closed.</summary>
+    /// <summary>
+    /// Registers a connection for <see cref="CloseRevoked"/>, which unregisters the connection after it has closed.
+    /// </summary>
     public void Track(RemoteChain chain, Func<bool> isClosed, Action close) => _connections[chain] = (isClosed, close);
 
     /// <summary>
-    /// Reads changed files, and closes the connections whose certificates are now revoked. It does nothing without a
-    /// revocation list.
+    /// Reads changed files, and closes the connections whose certificates are now revoked. Does nothing if no
+    /// revocation list is configured.
     /// </summary>
-    /// <remarks>Call it periodically, from one thread at a time.</remarks>
+    /// <remarks>Call this method periodically, from one thread at a time.</remarks>
     public void CloseRevoked()
     {
         if (Options.RevocationFile is null) { return; }
@@ -118,8 +121,10 @@ public sealed class CertificateReloader
     /// <summary>Returns the validity periods of the certificates in the current files.</summary>
     public IEnumerable<CertificateValidity> Validities() => Current().Validities(_side);
 
-    /// <summary>Logs each certificate that expires soon or has expired, at once and then daily.</summary>
-    /// <remarks>Call it periodically, from one thread at a time.</remarks>
+    /// <summary>
+    /// Logs each certificate that expires soon or has expired, on the first call and then once a day.
+    /// </summary>
+    /// <remarks>Call this method periodically, from one thread at a time.</remarks>
     public void WarnOfExpiry()
     {
         DateTimeOffset now = _clock.GetUtcNow();

@@ -6,12 +6,12 @@ namespace Quorate.Node.Tls;
 /// <summary>The TLS settings of Quorate's own clients, from files that the operator names.</summary>
 public static class ClientTls
 {
-    /// <summary>Reads the files.</summary>
+    /// <summary>Reads the files, and returns the options for a TLS client.</summary>
     /// <param name="authorityFile">
     /// The certificate authorities (CAs) that may issue servers' certificates; null for the system's trust store.
     /// </param>
     /// <param name="certificateFile">The client certificate; null for none.</param>
-    /// <param name="keyFile">Its private key.</param>
+    /// <param name="keyFile">The client certificate's private key.</param>
     /// <param name="skipsVerification">True to skip the verification of the server's certificate.</param>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
     public static SslClientAuthenticationOptions Options(string? authorityFile, string? certificateFile, string? keyFile, bool skipsVerification)

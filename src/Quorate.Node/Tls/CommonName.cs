@@ -8,7 +8,9 @@ public static class CommonName
 {
     private const string Oid = "2.5.4.3";
 
-    /// <summary>The last common name in the subject, as Go reads it; null if there is none or it is empty.</summary>
+    /// <summary>
+    /// Returns the last common name in the subject, as Go does; null if the common name is missing or empty.
+    /// </summary>
     public static string? Of(X509Certificate2 certificate)
     {
         string? name = null;

@@ -3,7 +3,9 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Quorate.Node.Tls;
 
-/// <summary>Identifies the certificates that a handshake accepted, so that later revocation lists can apply.</summary>
+/// <summary>
+/// Identifies the certificates that a handshake accepted, so that they can be checked against later revocation lists.
+/// </summary>
 public sealed class RemoteChain
 {
     internal RemoteChain(IReadOnlyList<X509Certificate2> path)

@@ -48,7 +48,7 @@ internal sealed class RevocationList
     /// <summary>True if any certificate of the chain is revoked.</summary>
     public bool IsAnyRevoked(RemoteChain chain) => _revoked.Overlaps(chain.Entries);
 
-    /// <summary>Returns what identifies a certificate in a list.</summary>
+    /// <summary>Returns the issuer and the serial number, which identify a certificate in a revocation list.</summary>
     public static (string Issuer, BigInteger Serial) EntryOf(X509Certificate2 certificate) => (
         Convert.ToHexString(certificate.IssuerName.RawData),
         new BigInteger(certificate.SerialNumberBytes.Span, isUnsigned: false, isBigEndian: true));

@@ -5,8 +5,8 @@ namespace Quorate.Node.Tls;
 
 /// <summary>The contents of one TLS file.</summary>
 /// <param name="File">The file's role.</param>
-/// <param name="Path">Its path.</param>
-/// <param name="Bytes">Its contents.</param>
+/// <param name="Path">The file's path.</param>
+/// <param name="Bytes">The file's contents.</param>
 internal sealed record TlsContent(TlsFile File, string Path, byte[] Bytes);
 
 /// <summary>
@@ -26,10 +26,10 @@ internal sealed class TlsContents
     /// <summary>A hash of the contents of all files.</summary>
     public string Digest { get; }
 
-    /// <summary>The file with this role; null if it is not configured.</summary>
+    /// <summary>The file with this role; null if no such file is configured.</summary>
     public TlsContent? this[TlsFile file] => _files.FirstOrDefault(f => f.File == file);
 
-    /// <summary>Reads the files as they are now.</summary>
+    /// <summary>Reads the current contents of the files.</summary>
     /// <exception cref="TlsFileException">A file cannot be read.</exception>
     public static TlsContents Read(TlsIdentity options)
     {

@@ -9,11 +9,15 @@ namespace Quorate.Node.Tls;
 /// </summary>
 public static class TlsFiles
 {
-    /// <summary>Certificates take a few KiB, so a larger file must be the wrong one.</summary>
+    /// <summary>
+    /// The size limit of a TLS file: 1 MiB. A certificate takes only a few KiB, so a file above the limit is probably
+    /// not a TLS file.
+    /// </summary>
     private const int MaxBytes = 1024 * 1024;
 
     /// <summary>
-    /// The first certificate of a file together with its private key, and the certificates that follow it.
+    /// Reads the first certificate of a file together with its private key, and the intermediate certificates that
+    /// follow in the file.
     /// </summary>
     /// <exception cref="TlsFileException">
     /// A file is missing or malformed, or the key belongs to another certificate.
@@ -21,7 +25,7 @@ public static class TlsFiles
     public static (X509Certificate2 Certificate, X509Certificate2Collection Intermediates) ReadPair(string certificateFile, string keyFile) =>
         ParsePair(Read(TlsFile.Certificate, certificateFile), Read(TlsFile.Key, keyFile));
 
-    /// <summary>Reads a file of trusted certificates, which must have at least one.</summary>
+    /// <summary>Reads a file of trusted certificates. The file must contain at least one certificate.</summary>
     /// <exception cref="TlsFileException">The file is missing or has no certificate.</exception>
     public static X509Certificate2Collection ReadAuthorities(string path) =>
         ParseCertificates(Read(TlsFile.TrustedCa, path));

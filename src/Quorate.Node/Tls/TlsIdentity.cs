@@ -5,20 +5,20 @@ using System.Security.Authentication;
 namespace Quorate.Node.Tls;
 
 /// <summary>
-/// One side's certificate, and the rules for accepting the other side's. The files are in PEM format, and are reloaded
-/// when they change.
+/// The certificate of one side of a connection, and the rules for accepting the other side's certificate. The files are
+/// in PEM format, and are reloaded when they change.
 /// </summary>
 public sealed record TlsIdentity
 {
     /// <summary>This side's certificate, followed by any intermediate certificates.</summary>
     public required string CertificateFile { get; init; }
 
-    /// <summary>Its private key, which must not be encrypted.</summary>
+    /// <summary>The certificate's private key, which must not be encrypted.</summary>
     public required string KeyFile { get; init; }
 
     /// <summary>
-    /// The client certificate for outgoing connections, in the format of <see cref="CertificateFile"/>. If it is null,
-    /// that file is used.
+    /// The client certificate for outgoing connections, in the format of <see cref="CertificateFile"/>. If this
+    /// property is null, <see cref="CertificateFile"/> is also the client certificate.
     /// </summary>
     public string? CallerCertificateFile { get; init; }
 
@@ -27,7 +27,7 @@ public sealed record TlsIdentity
 
     /// <summary>
     /// The certificate authorities (CAs), root or intermediate, from which the other side's certificate must come. The
-    /// system's trust store is never used. If it is null, no certificate is trusted; see
+    /// system's trust store is never used. If this property is null, no certificate is trusted; see
     /// <see cref="SkipsServerVerification"/> and <see cref="RequiresClientCertificate"/>.
     /// </summary>
     public string? TrustedCaFile { get; init; }
@@ -39,7 +39,7 @@ public sealed record TlsIdentity
     public bool RequiresClientCertificate { get; init; }
 
     /// <summary>
-    /// True if a client certificate's common name is used as the user name. It needs
+    /// True if a client certificate's common name is used as the user name. Requires
     /// <see cref="RequiresClientCertificate"/>.
     /// </summary>
     public bool UsesCommonNameAsUser { get; init; }
@@ -50,18 +50,24 @@ public sealed record TlsIdentity
     /// </summary>
     public bool SkipsServerVerification { get; init; }
 
-    /// <summary>The other side's certificate must have one of these common names. Empty allows any.</summary>
+    /// <summary>
+    /// The other side's certificate must have one of these common names. An empty list allows any name.
+    /// </summary>
     public ImmutableArray<string> AllowedNames { get; init; } = [];
 
     /// <summary>
-    /// The other side's certificate must be valid for one of these host names or addresses. Empty allows any.
+    /// The other side's certificate must be valid for one of these host names or addresses. An empty list allows any
+    /// host.
     /// </summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
 
-    /// <summary>Versions of TLS. Default: 1.2 and 1.3.</summary>
+    /// <summary>The allowed TLS versions. Default: 1.2 and 1.3.</summary>
     public SslProtocols Protocols { get; init; } = SslProtocols.Tls12 | SslProtocols.Tls13;
 
-    /// <summary>The suites of TLS 1.2; those of 1.3 are fixed, as in Go. Empty: ECDHE with GCM or ChaCha20.</summary>
+    /// <summary>
+    /// The allowed cipher suites of TLS 1.2. The suites of TLS 1.3 are fixed, as in Go. An empty list selects ECDHE
+    /// with GCM or ChaCha20. Windows ignores this setting.
+    /// </summary>
     public ImmutableArray<TlsCipherSuite> CipherSuites { get; init; } = [];
 }
 
@@ -92,7 +98,7 @@ public sealed class TlsFileException : IOException
 {
     /// <summary>Creates the exception.</summary>
     /// <param name="file">The file's role.</param>
-    /// <param name="path">Its path.</param>
+    /// <param name="path">The file's path.</param>
     /// <param name="defect">What is wrong, as the end of a sentence that starts with the path.</param>
     /// <param name="inner">The cause.</param>
     public TlsFileException(TlsFile file, string path, string defect, Exception? inner = null)
@@ -106,9 +112,9 @@ public sealed class TlsFileException : IOException
     /// <summary>The file's role.</summary>
     public TlsFile File { get; }
 
-    /// <summary>Its path.</summary>
+    /// <summary>The file's path.</summary>
     public string Path { get; }
 
-    /// <summary>What is wrong, as the end of a sentence.</summary>
+    /// <summary>What is wrong, as the end of a sentence that starts with the path.</summary>
     public string Defect { get; }
 }

@@ -14,7 +14,8 @@ public readonly record struct TlsRejection(string Kind, string Text);
 /// <summary>The parsed certificates, keys and revocation list of a <see cref="TlsIdentity"/>. Immutable.</summary>
 internal sealed class TlsMaterial
 {
-    // The suites of TLS 1.2 with forward secrecy and authenticated encryption. The platform would add CBC.
+    // The cipher suites of TLS 1.2 with forward secrecy and authenticated encryption. The platform's default list would
+    // also include CBC suites.
     private static readonly ImmutableArray<TlsCipherSuite> DefaultSuites =
     [
         TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
@@ -62,9 +63,9 @@ internal sealed class TlsMaterial
 
     /// <summary>Returns the options for accepting a connection. The caller adds any application protocols.</summary>
     /// <param name="onRejected">
-    /// Gets the reason if the client's certificate is rejected, which fails the handshake.
+    /// Receives the reason if the client's certificate is rejected, which fails the handshake.
     /// </param>
-    /// <param name="onAccepted">Gets the other side's chain, if there is a revocation list.</param>
+    /// <param name="onAccepted">Receives the client's certificate chain, if a revocation list is configured.</param>
     public SslServerAuthenticationOptions ForServer(Action<TlsRejection> onRejected, Action<RemoteChain>? onAccepted) => new()
     {
         ServerCertificateContext = Context,
@@ -84,9 +85,9 @@ internal sealed class TlsMaterial
     /// <summary>Returns the options for connecting to a server.</summary>
     /// <param name="host">The host name or IP address for which the server's certificate must be valid.</param>
     /// <param name="onRejected">
-    /// Gets the reason if the server's certificate is rejected, which fails the handshake.
+    /// Receives the reason if the server's certificate is rejected, which fails the handshake.
     /// </param>
-    /// <param name="onAccepted">Gets the other side's chain, if there is a revocation list.</param>
+    /// <param name="onAccepted">Receives the server's certificate chain, if a revocation list is configured.</param>
     public SslClientAuthenticationOptions ForClient(
         string host, Action<TlsRejection> onRejected, Action<RemoteChain>? onAccepted) => new()
         {
@@ -112,7 +113,8 @@ internal sealed class TlsMaterial
 
         if (_authorities is null) { yield break; }
 
-        // A bundle may still contain a replaced CA. This reports our issuer, or else the CA that expires last.
+        // A CA bundle may still contain a CA that has been replaced. Report the issuer of this side's certificate or,
+        // if the bundle does not contain that issuer, the CA that expires last.
         string issuer = (Context.IntermediateCertificates.LastOrDefault() ?? Context.TargetCertificate).Issuer;
         yield return new(
             side, "ca", _options.TrustedCaFile!,
@@ -138,7 +140,7 @@ internal sealed class TlsMaterial
         }
     }
 
-    /// <summary>The hosts that a certificate names, for messages.</summary>
+    /// <summary>Returns up to ten of the hosts that a certificate names, for log and error messages.</summary>
     public static string HostsOf(X509Certificate2 certificate)
     {
         X509SubjectAlternativeNameExtension? names = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().FirstOrDefault();
@@ -199,7 +201,8 @@ internal sealed class TlsMaterial
             : new TlsRejection("host-not-allowed", $"{described} is for {HostsOf(certificate)}, which is not allowed");
     }
 
-    // .NET takes one list for all versions, and would disable TLS 1.3 if the list lacked its suites.
+    // .NET takes one list of cipher suites for all TLS versions, and would disable TLS 1.3 if the list contained no TLS
+    // 1.3 suites.
     private static CipherSuitesPolicy? Suites(TlsIdentity options) => Platform.IsWindows
         ? null
         : new CipherSuitesPolicy(

@@ -12,7 +12,7 @@ namespace Quorate.Node.Tls;
 /// <remarks>
 /// .NET ends chains only at self-signed certificates, and its flag AllowUnknownCertificateAuthority also accepts a
 /// chain without any anchor. This class therefore inspects the chain that .NET has built. That chain must have no error
-/// up to its first certificate that is in the CA file, and the rest of it is ignored.
+/// up to its first certificate that is in the CA file. The rest of the chain is ignored.
 /// </remarks>
 internal sealed class TrustPath
 {
@@ -49,8 +49,8 @@ internal sealed class TrustPath
     }
 
     /// <summary>
-    /// Makes a client accept only servers with a certificate from these authorities, and report why it rejects any
-    /// other.
+    /// Makes a client accept only servers with a certificate from these authorities, and report the reason when it
+    /// rejects a server.
     /// </summary>
     public static void RequireTrustedServer(
         SslClientAuthenticationOptions options, X509Certificate2Collection authorities)
@@ -62,7 +62,7 @@ internal sealed class TrustPath
     }
 
     /// <summary>
-    /// Returns a valid chain to an anchor or, if there is none, the chain that .NET built, with its errors.
+    /// Returns a valid chain to an anchor or, if there is no valid chain, the chain that .NET built, with its errors.
     /// </summary>
     /// <param name="certificate">The leaf certificate.</param>
     /// <param name="built">
@@ -76,7 +76,8 @@ internal sealed class TrustPath
         TrustPath first = Read(built, authorities);
         if (first.IsTrusted) { return first; }
 
-        // If several CAs have the same name, .NET tries only one, which need not be the signer.
+        // If several CAs have the same name, .NET tries only one of them, which may not be the CA that signed the
+        // certificate.
         X509Certificate2[] children = [certificate, .. built.ChainPolicy.ExtraStore];
         foreach (X509Certificate2 authority in authorities.Where(a => children.Any(c => BytesEqual(c.IssuerName.RawData, a.SubjectName.RawData))))
         {
@@ -141,8 +142,8 @@ internal sealed class TrustPath
     private static X509ChainStatusFlags StatusOf(IEnumerable<X509ChainElement> elements) =>
         elements.SelectMany(static e => e.ChainElementStatus).Aggregate(X509ChainStatusFlags.NoError, static (all, status) => all | status.Status);
 
-    // OpenSSL checks neither the dates nor the CA flag of the last certificate in a chain without a root. Go does
-    // (crypto/x509, Certificate.Verify).
+    // OpenSSL checks neither the dates nor the CA flag of the last certificate in a chain without a root. Go checks
+    // both (crypto/x509, Certificate.Verify), and so does this method.
     private static X509ChainStatusFlags StatusOfAnchor(X509Certificate2 certificate, bool isIssuer)
     {
         DateTime now = DateTime.Now;

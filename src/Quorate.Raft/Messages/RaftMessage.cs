@@ -54,8 +54,8 @@ public sealed record AppendEntries(
 }
 
 /// <summary>
-/// A follower's response to <see cref="AppendEntries"/> or <see cref="InstallSnapshot"/>. It is sent after the
-/// follower's pending writes are durable.
+/// A follower's response to <see cref="AppendEntries"/> or <see cref="InstallSnapshot"/>. The response is sent after
+/// the follower's pending writes are durable.
 /// </summary>
 /// <param name="Header">The header, with the follower's term.</param>
 /// <param name="Accepted">
@@ -63,13 +63,14 @@ public sealed record AppendEntries(
 /// </param>
 /// <param name="Index">If accepted, the last matching index. Otherwise the rejected <c>Previous.Index</c>.</param>
 /// <param name="Hint">
-/// If rejected, the last position at which the logs may match. It lets the leader skip whole terms.
+/// If rejected, the last position at which the logs may match. The hint lets the leader skip whole terms.
 /// </param>
 public sealed record AppendEntriesReply(MessageHeader Header, bool Accepted, LogIndex Index, LogPosition Hint)
     : RaftMessage(Header);
 
 /// <summary>
-/// The leader's periodic message to each follower. It also confirms leadership for pending reads (thesis, 6.4).
+/// The leader's periodic message to each follower. The message also confirms leadership for pending reads (Ongaro's
+/// Raft thesis, 6.4).
 /// </summary>
 /// <param name="Header">The header, with the leader's term.</param>
 /// <param name="Commit">The minimum of the leader's commit index and the follower's match index.</param>
@@ -90,7 +91,7 @@ public sealed record Heartbeat(MessageHeader Header, LogIndex Commit, ulong Read
 }
 
 /// <summary>
-/// A follower's response to a <see cref="Heartbeat"/>. A follower also sends it to wake a sleeping leader.
+/// A follower's response to a <see cref="Heartbeat"/>. A follower also sends this message to wake a sleeping leader.
 /// </summary>
 /// <param name="Header">The header, with the follower's term.</param>
 /// <param name="ReadRound">The <see cref="Heartbeat.ReadRound"/> that the follower confirms, or 0.</param>
@@ -107,24 +108,26 @@ public sealed record HeartbeatReply(MessageHeader Header, ulong ReadRound) : Raf
 public sealed record RequestVote(MessageHeader Header, LogPosition Last, bool IsPreVote, bool IsTransfer)
     : RaftMessage(Header);
 
-/// <summary>The response to a <see cref="RequestVote"/>. A real vote is sent only after it is durable.</summary>
+/// <summary>
+/// The response to a <see cref="RequestVote"/>. A vote, unlike a pre-vote, is sent only after the vote is durable.
+/// </summary>
 /// <param name="Header">
 /// The header, with the term of the election if granted, and otherwise the voter's term.
-/// <see cref="RaftCore.RejectVoteAfterRemoval"/> uses the candidate's term if that is higher.
+/// <see cref="RaftCore.RejectVoteAfterRemoval"/> uses the candidate's term if the candidate's term is higher.
 /// </param>
 /// <param name="IsPreVote">True if this responds to a pre-vote.</param>
 /// <param name="Granted">True if the vote is granted.</param>
 /// <param name="Committed">
 /// The last entry that the voter knows to be committed. A candidate that has this entry commits it too. The candidate
-/// thus learns of a membership change that its quorum depends on, even if no leader is left to announce it.
+/// thus learns of a membership change that its quorum depends on, even if no leader is left to announce the change.
 /// </param>
 public sealed record RequestVoteReply(MessageHeader Header, bool IsPreVote, bool Granted, LogPosition Committed = default)
     : RaftMessage(Header);
 
 /// <summary>
 /// A snapshot from the leader, for a follower that cannot catch up from the log. The host (the code that drives
-/// <see cref="RaftCore"/>) transfers the data, and passes this message to <see cref="RaftCore.Step"/> once all of it is
-/// verified and on disk.
+/// <see cref="RaftCore"/>) transfers the data, and passes this message to <see cref="RaftCore.Step"/> once all of the
+/// data is verified and on disk.
 /// </summary>
 /// <param name="Header">The header, with the leader's term.</param>
 /// <param name="Snapshot">The position and membership of the snapshot.</param>
@@ -152,35 +155,37 @@ public sealed record TransferRequest(MessageHeader Header, ReplicaId Transferee)
 
 /// <summary>A follower's request for the index at which it may serve a linearizable read (thesis, 6.4).</summary>
 /// <param name="Header">The header, with the follower's term.</param>
-/// <param name="Context">An id that the follower's host chooses. The reply returns it.</param>
+/// <param name="Context">An ID that the follower's host chooses. The reply echoes this ID.</param>
 public sealed record ReadIndexRequest(MessageHeader Header, ulong Context) : RaftMessage(Header);
 
 /// <summary>The response to a <see cref="ReadIndexRequest"/>, sent after a quorum has confirmed the leader.</summary>
 /// <param name="Header">The header, with the leader's term.</param>
-/// <param name="Context">The id from the request.</param>
+/// <param name="Context">The ID from the request.</param>
 /// <param name="Index">The index that the follower must apply before it serves the read.</param>
 public sealed record ReadIndexReply(MessageHeader Header, ulong Context, LogIndex Index) : RaftMessage(Header);
 
 /// <summary>
-/// Asks a voter for its term and last entry. A restarted replica sends it to learn which votes and acknowledgements its
-/// disk may have lost. This check is called the recall (Recall.md). A replica with corrupt files sends it before it is
-/// rebuilt (Sparing.md).
+/// Asks a voter for its term and last entry. A restarted replica sends this message to learn which votes and
+/// acknowledgements its disk may have lost. This startup check is called the recall (see Recall.md). A replica with
+/// corrupt files also sends this message before the replica is rebuilt (see Sparing.md).
 /// </summary>
 /// <param name="Header">The header, with the sender's term. The receiver does not adopt that term.</param>
 /// <param name="RequestId">
-/// An id that is unique to this start of the sender, or to its request to be rebuilt. The reply returns it.
+/// An ID that is unique to this incarnation of the sender, or to the sender's request to be rebuilt. The reply echoes
+/// this ID.
 /// </param>
 public sealed record Recall(MessageHeader Header, ulong RequestId) : RaftMessage(Header);
 
 /// <summary>
-/// The response to a <see cref="Recall"/>. It is sent after the sender's pending writes are durable, so it remains true
-/// if the sender crashes.
+/// The response to a <see cref="Recall"/>. The response is sent after the sender's pending writes are durable, so its
+/// contents remain valid even if the sender crashes.
 /// </summary>
 /// <param name="Header">The header, with the sender's term.</param>
-/// <param name="RequestId">The id from the request.</param>
+/// <param name="RequestId">The ID from the request.</param>
 /// <param name="Last">
-/// The sender's last entry, or its vote floor if that is more up to date. The vote floor is the log position that the
-/// sender requires of candidates because it may have acknowledged entries up to there.
+/// The sender's last entry, or its vote floor if the floor is more up to date. The vote floor is the log position that
+/// the sender requires of candidates because the sender may have acknowledged entries up to that position and then lost
+/// them.
 /// </param>
 /// <param name="Applied">The sender's applied index.</param>
 /// <param name="Membership">The membership as of that index.</param>

@@ -9,15 +9,16 @@ namespace Quorate.Raft;
 public static class RaftMessageCodec
 {
     /// <summary>
-    /// The exclusive upper bound of terms and indexes in a message. No real group reaches it, and sums of smaller
-    /// numbers cannot overflow.
+    /// The exclusive upper bound of terms and indexes in a message. No real group reaches this bound, and sums of
+    /// smaller numbers cannot overflow.
     /// </summary>
     public const ulong MaxNumber = 1UL << 62;
 
     private const int MinEntryBytes = 3; // One byte each for the term, the kind and the payload length.
 
     /// <summary>
-    /// The first byte of a message. These values are part of the wire format: never change them, only add new ones.
+    /// The first byte of a message. These values are part of the wire format: never change a value, only add new
+    /// values.
     /// </summary>
     private enum Kind : byte
     {
