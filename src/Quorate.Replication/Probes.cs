@@ -4,7 +4,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Coverage probes for rare code paths. The code calls a probe when it takes the path, and the simulator checks that
-/// its runs reach them. Each text describes its path.
+/// its runs hit every probe. The text of a probe describes its code path.
 /// </summary>
 internal static class Probes
 {

@@ -14,7 +14,7 @@ public enum ReadKind : byte
     /// <summary>Sees at least what its session has seen.</summary>
     Session,
 
-    /// <summary>Sees every write that was acknowledged more than a given time before the view was opened.</summary>
+    /// <summary>Sees every write that was acknowledged at least a given interval before the view was opened.</summary>
     Bounded,
 
     /// <summary>Misses at most a given number of entries, plus the writes of the last second.</summary>
@@ -22,7 +22,7 @@ public enum ReadKind : byte
 }
 
 /// <summary>
-/// The consistency level of a read, linearizable by default. A read may get a stronger level, but never a weaker one.
+/// The consistency level of a read, linearizable by default. A read may get a stronger level, but never a weaker level.
 /// </summary>
 public readonly record struct ReadLevel
 {
@@ -45,7 +45,9 @@ public readonly record struct ReadLevel
     /// <summary>For a session read: what the session has seen.</summary>
     public SessionToken? Seen { get; }
 
-    /// <summary>Returns a view's position in the token's unit; null if the token counts log entries.</summary>
+    /// <summary>
+    /// Returns a view's position in the unit of the session token; null if the token counts log entries.
+    /// </summary>
     public Func<IReadView, ulong>? Position { get; }
 
     /// <summary>A read that is stale by at most this time.</summary>
@@ -57,7 +59,8 @@ public readonly record struct ReadLevel
     /// <summary>A read that sees at least what its session has seen.</summary>
     /// <param name="seen">What the session has seen.</param>
     /// <param name="position">
-    /// Returns the position of an open view, if the token does not count log entries. It is called on any thread.
+    /// Returns the position of an open view, if the token does not count log entries. The function may be called on any
+    /// thread.
     /// </param>
     public static ReadLevel Session(SessionToken seen, Func<IReadView, ulong>? position = null) => new(ReadKind.Session, 0, seen, position);
 
@@ -66,7 +69,7 @@ public readonly record struct ReadLevel
         Seen!.TryGetPosition(shard, keyspaces, out ulong minimum) && (minimum == 0 || (Position?.Invoke(view) ?? view.AppliedIndex.Value) >= minimum);
 }
 
-/// <summary>The consistency level at which a read was served: the requested one or a stronger one.</summary>
+/// <summary>The consistency level at which a read was served: the requested level or a stronger level.</summary>
 /// <param name="Kind">The level.</param>
 /// <param name="Staleness">
 /// For a bounded read: the upper bound on the view's staleness, in milliseconds or in entries.

@@ -5,19 +5,21 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The next steps towards the desired placement of all replicas. A plan is a pure function of the known facts, so every
-/// node computes the same one. Following the plans converges to an empty plan. Placements.md has the rules.
+/// node computes the same plan. Following the plans converges to an empty plan. Placements.md has the rules.
 /// </summary>
 /// <param name="Steps">The replicas to add, remove or move, with at most one step per shard.</param>
 /// <param name="Leaders">The leadership transfers.</param>
 /// <param name="IsOutage">
-/// True if so many members are unreachable at once that disk failures cannot be the cause. Their replicas are then not
-/// rebuilt.
+/// True if so many members are unreachable at once that disk failures cannot be the cause. The replicas of those
+/// members are then not rebuilt.
 /// </param>
 public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, ImmutableArray<LeaderStep> Leaders, bool IsOutage)
 {
-    internal const int RefusalPressure = 1000; // The pressure of a member that refuses writes. It gets no leadership.
+    // The write pressure of a member that refuses writes. Such a member is not made a leader.
+    internal const int RefusalPressure = 1000;
 
-    private const int MaxPairs = 16; // Balancing considers this many members above their share, and as many below.
+    // Balancing considers at most this many members above their share of the load, and at most this many below it.
+    private const int MaxPairs = 16;
 
     /// <summary>Makes a plan.</summary>
     /// <param name="table">The placement map.</param>
@@ -55,11 +57,11 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     }
 
     // If more than a third of the members, or two whole zones, are unreachable, a network or power failure is likely.
-    // Rebuilding replicas would make it worse.
+    // Rebuilding replicas would make that failure worse.
     private static bool IsOutageOf(PlacementTable table, ImmutableArray<NodeFacts> nodes)
     {
         if (!nodes.Any(static node => node.IsLost)) { return false; }
-        HashSet<NodeId> hosts = // Only shards with a replication factor are rebuilt, so only they count.
+        HashSet<NodeId> hosts = // Only shards with a replication factor are rebuilt, so only their hosts count.
             [.. table.All.Where(static shard => shard.ReplicationFactor > 0).SelectMany(static shard => shard.Desired).Where(static placement => placement.Role != ReplicaRole.None).Select(static placement => placement.Node)];
         NodeFacts[] unreachable = [.. nodes.Where(node => !node.IsReachable && node.Mode != MemberMode.Maintenance && hosts.Contains(node.Node))];
         int deadZones = nodes.GroupBy(static node => node.Traits.Zone.Split('/')[0], StringComparer.Ordinal).Count(zone => zone.All(unreachable.Contains));
@@ -95,8 +97,9 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         }
     }
 
-    // Drains the members that are leaving. A shard without a replication factor keeps at least three replicas, or one
-    // on each remaining member if there are fewer. A replica that is still needed stays until it has a successor.
+    // Drains the members that are leaving. A shard without a replication factor keeps at least three replicas, or a
+    // replica on each remaining member if fewer than three members remain. A replica that is still needed stays until a
+    // member can take its replacement.
     private static void Drain(PlanDraft draft)
     {
         int minReplicas = Math.Min(3, draft.Nodes.Count(static node => node is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving }));
@@ -118,8 +121,9 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         }
     }
 
-    // Drops replicas beyond the replication factor: first those on unreachable members, then those in crowded zones,
-    // then those on the most loaded member.
+    // Drops replicas beyond the replication factor. Non-voters go first, then replicas on unreachable members,
+    // misplaced sites, replicas on members without the shard's label, replicas in crowded zones, and finally the
+    // replica on the most loaded member.
     private static void DropSurplus(PlanDraft draft)
     {
         Dictionary<string, SortedDictionary<NodeId, (long Above, long Share)>> shares = SharesByLabel(draft);
@@ -129,7 +133,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
             if (draft.IsFull) { return; }
             NodeId[] hosts = PlanDraft.HostsOf(shard);
 
-            // A drain can lower a volume's replication factor. The drained replica is then the one to go.
+            // A drain can lower a volume's replication factor. The drained replica is then removed by the drain, and is
+            // not counted as surplus here.
             int drained =
                 draft.IsVolume(shard) ? hosts.Count(member => draft.Find(member)?.Mode == MemberMode.Leaving) : 0;
             if (hosts.Length - drained <= shard.ReplicationFactor || draft.IsGrowing(shard)) { continue; }
@@ -164,8 +169,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         }
     }
 
-    // Moves replicas to members with their keyspace's label. A replica can be elsewhere after the keyspace gets a new
-    // label, after a repair, or when its member restarts without the label.
+    // Moves replicas to members with their keyspace's label. A replica can be on a member without that label after the
+    // keyspace gets a new label, after a repair, or when its member restarts without the label.
     private static void EnforceLabels(PlanDraft draft)
     {
         foreach (ShardPlacements shard in draft.Shards.Where(static entry => entry.Label.Length > 0).Where(
@@ -181,8 +186,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         }
     }
 
-    // A replica on a member with the label moves only to another such member. Any other replica may move to a member
-    // without it.
+    // A replica on a member with the shard's label moves only to another member with that label. Any other replica may
+    // move to a member without the label.
     private static NodeId ReplacementFor(PlanDraft draft, ShardPlacements shard, NodeId host) =>
         draft.ChooseTarget(shard, host, mayLackLabel: !draft.HasLabel(host, shard));
 
@@ -232,7 +237,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     }
 
     // Moves replicas from the members furthest above their share to those furthest below. A replica moves only if it is
-    // smaller than half of their gap and keeps the receiver within its share, so no move is ever undone.
+    // cheaper than half of the load difference between the two members, and keeps the receiver within its share, so no
+    // move is ever undone.
     private static void Balance(PlanDraft draft, PlacementLimits limits)
     {
         // Other steps and surplus replicas must finish first, or replicas would move back and forth.
@@ -296,7 +302,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     }
 
     // Release 4's leader balancing, used until all members report pinned leaders. It skips the shards that every member
-    // holds, because operators choose their leaders.
+    // holds, because operators choose the leaders of those shards.
     private static ImmutableArray<LeaderStep> PlanLegacyTransfers(PlanDraft draft, IReadOnlySet<ShardId> coolingDown)
     {
         const int LeaderWeight = 1000; // The weight of one leadership.
@@ -323,7 +329,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
                 .SelectMany(shard => LeaderCandidates(draft, shard).Where(node => node.Node != from && node.Load is { Pressure: < RefusalPressure }).Select(node => (shard.Shard, node.Node)))
                 .OrderBy(pair => above[pair.Node]).ThenByDescending(static pair => PlanDraft.TieBreaker(pair.Shard, pair.Node)).FirstOrDefault();
             if (best.To == NodeId.None || above[from] - above[best.To] <= 2 * LeaderWeight) { continue; }
-            steps.Add(new(best.Shard, from, best.To)); // At most one from each member per plan.
+            steps.Add(new(best.Shard, from, best.To)); // Each member gives up at most one leadership per plan.
             above[from] -= LeaderWeight;
             above[best.To] += LeaderWeight;
         }

@@ -6,14 +6,15 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Makes each Raft group's membership match the desired placement in the <see cref="ShardMap"/>. The map is stored in
-/// the map shard. A group's leader proposes the membership changes, and reports the result to the
-/// map. Placements.md explains why this needs no version of its own, and why a node may trust the map.
+/// the map shard. A group's leader proposes the membership changes, and reports the result to the map. Placements.md
+/// explains why this protocol needs no version of its own, and why a node may trust the map.
 /// </summary>
 internal sealed class PlacementReconciler(NodeCore node)
 {
-    private const int MaxGroupsPerRound = 32; // After an upgrade all groups have something to report.
+    // Limits the groups per read of the map, because after an upgrade every group must report its members.
+    private const int MaxGroupsPerRound = 32;
 
-    // Groups whose members may differ from the desired or reported ones.
+    // Groups whose actual members may differ from the desired members, or from the members last reported to the map.
     private readonly SortedSet<ShardId> _dirty = [];
 
     // Groups with a membership report in progress, and the confirmed reports that have yet to be proposed.
@@ -26,15 +27,14 @@ internal sealed class PlacementReconciler(NodeCore node)
     private bool _isReadingMap;
     private bool _isMapConfirmed;
 
-    // When the map shard last had a reachable leader, or the timeout below last expired.
+    // The tick at which the map shard last had a reachable leader, or at which _timeoutTicks last expired.
     private long _lastContactTick;
 
-    // If the map shard has no leader for this many ticks, this node may be partitioned, and transfers its
-    // leaderships. The timeout grows each time, because that shard itself may be down, and then a transfer does not
-    // help.
+    // If the map shard has no leader for this many ticks, this node may be partitioned, and transfers its leaderships.
+    // The timeout grows each time, because the map shard itself may be down, and then a transfer does not help.
     private long _timeoutTicks;
 
-    /// <summary>True if a read of the map has completed, or a report is ready to be proposed.</summary>
+    /// <summary>True if a read of the map has completed, or a membership report is ready to be proposed.</summary>
     public bool HasPendingWork => _isMapConfirmed || _reports.Count > 0;
 
     /// <summary>
@@ -63,8 +63,8 @@ internal sealed class PlacementReconciler(NodeCore node)
     public void MarkDirty(ShardId shard) => _dirty.Add(shard);
 
     /// <summary>
-    /// Proposes the confirmed reports, and the next changes if a linearizable read has confirmed the map. It needs a
-    /// control turn (all data loops paused).
+    /// Proposes the confirmed membership reports. If a linearizable read has confirmed the map, it also proposes the
+    /// next membership changes. It must run in a control turn (while all data loops are paused).
     /// </summary>
     public void Reconcile()
     {
@@ -81,7 +81,8 @@ internal sealed class PlacementReconciler(NodeCore node)
         if (!isMapCurrent) { return; }
         foreach ((Replica replica, Term term) in _pendingGroups)
         {
-            // A replica that was elected since needs a new read, because the confirmed map may be older than its term.
+            // A replica that was elected after the read began needs a new read, because the confirmed map may be older
+            // than its term.
             if (node.Find(replica.Shard) != replica || replica.Role != Role.Leader || replica.Term != term) { continue; }
             if (NextChange(replica) is { } change) { ApplyChange(replica, change); }
             else if (MayReport(replica)) { BeginReport(replica); }
@@ -93,8 +94,9 @@ internal sealed class PlacementReconciler(NodeCore node)
         foreach (Replica replica in LedGroups()) { LeaveGroup(replica); }
     }
 
-    // This node is partitioned and may have been removed, which another leader may know. A site (an independent full
-    // copy of a keyspace) keeps its leader, because it must serve during a network partition.
+    // This node is partitioned and may have been removed from the cluster. A leader on another node may have a newer
+    // map that shows the removal. A site (an independent full copy of a keyspace) keeps its leader, because it must
+    // serve during a network partition.
     private void TransferAllLeaderships()
     {
         foreach (Replica replica in LedGroups().Concat(UnlistedLedGroups()))
@@ -124,8 +126,8 @@ internal sealed class PlacementReconciler(NodeCore node)
         if (_pendingGroups.Count > 0) { ConfirmMap(mapReplica); }
     }
 
-    // Finds the groups that this node leads and whose members differ from the desired or reported ones. There are
-    // usually none among thousands.
+    // Finds the groups that this node leads and whose members differ from the desired or reported members. Usually none
+    // of the thousands of groups differs.
     private List<Replica> FindDivergedGroups()
     {
         ShardMap map = node.Map;
@@ -155,8 +157,8 @@ internal sealed class PlacementReconciler(NodeCore node)
         node.Keyspaces.Shards.Prepend(ShardId.Cluster).Prepend(ShardId.First).Where(shard => shard != node.Map.MapShard)
             .Select(node.Find).OfType<Replica>().Where(replica => replica.Role == Role.Leader);
 
-    // After a restart the map can lack a keyspace whose replicas are here, until a leader confirms the map shard's
-    // log.
+    // After a restart the map can lack a keyspace that has replicas on this node, until a leader confirms the map
+    // shard's log.
     private IEnumerable<Replica> UnlistedLedGroups() => node.Shards
         .Where(shard => shard != ShardId.First && shard != ShardId.Cluster && node.Keyspaces.Find(shard) is null)
         .Where(shard => node.Config.Bootstrap.All(initial => initial.Shard != shard))
@@ -191,8 +193,8 @@ internal sealed class PlacementReconciler(NodeCore node)
     private bool IsReported(Replica replica) => node.Map.Placements?.Find(replica.Shard) is not { } mapped
         || (replica.Members.Placements.SequenceEqual(mapped.Members) && !ListsDepartedReplica(mapped, replica));
 
-    // A replica that has left is reported at once, because its node may be waiting to host a replacement. Anything else
-    // is reported when the group matches the map, or has made progress and is now blocked.
+    // A replica that has left is reported at once, because its node may be waiting to host a replacement. Any other
+    // change is reported when the group matches the map, or has made progress and is now blocked.
     private bool MayReport(Replica replica) =>
         !_reporting.Contains(replica.Shard) && replica.CanChangeMembers && !IsReported(replica) && node.Map.Placements?.Find(replica.Shard) is { } mapped
         && (ListsDepartedReplica(mapped, replica)
@@ -201,7 +203,7 @@ internal sealed class PlacementReconciler(NodeCore node)
             || replica.Volume?.NeedsPlanner(mapped, node.VolumeHost.IsAlive) == true);
 
     // The group may wait forever for a new replica whose node is lost. The planner replaces that replica only after the
-    // map shows that the other new ones have joined.
+    // map shows that the other new replicas have joined.
     private static bool HasNewVotersAndWaits(ShardPlacements mapped, Replica replica) =>
         replica.Members.Placements.Any(member => member.Role == ReplicaRole.Voter && !mapped.Members.Contains(member))
         && mapped.Desired.Any(
@@ -211,8 +213,8 @@ internal sealed class PlacementReconciler(NodeCore node)
         mapped.Desired.Any(placement => placement.Role == ReplicaRole.None && !replica.Membership.Contains(placement.Replica));
 
     // Confirms leadership with a linearizable read before the members are reported. The report makes the map drop the
-    // replicas that have left, and their nodes delete them, so no leader with an older map may add them again. Any
-    // later leader reads the map after this read.
+    // replicas that have left, and their nodes delete them, so no leader with an older map may add those replicas
+    // again. Any later leader reads the map after this read.
     private void BeginReport(Replica replica)
     {
         if (node.Map.Placements?.Find(replica.Shard) is not { } mapped) { return; }
@@ -229,15 +231,16 @@ internal sealed class PlacementReconciler(NodeCore node)
         }
     }
 
-    // Ends a report, whether it succeeded or not. The shard is compared again.
+    // Ends a report, whether it succeeded or not. The shard's group is then compared with the map again.
     private void EndReport(ShardId shard)
     {
         _reporting.Remove(shard);
         _dirty.Add(shard);
     }
 
-    // This member was removed from the cluster, so its map is stale, and following it would remove the members that
-    // joined later. It transfers leadership instead, and only adds or promotes the replicas that a successor needs.
+    // This member was removed from the cluster, so its map is stale, and following that map would remove the members
+    // that joined later. The member transfers leadership instead, and only adds or promotes the replicas that a
+    // successor needs.
     private void LeaveGroup(Replica replica)
     {
         if (Successors(replica).Any())
@@ -262,7 +265,7 @@ internal sealed class PlacementReconciler(NodeCore node)
     private void ApplyChange(Replica replica, GroupChange change)
     {
         if (change.Steps.All(step => step.Replica != replica.Id)) { Propose(replica, change); }
-        // A leader leaves its own demotion to its successor.
+        // A leader does not demote itself. It transfers leadership, and its successor proposes the demotion.
         else if (Successors(replica).Any()) { replica.TransferToBestVoter(Successors(replica).Contains); }
         else { Propose(replica, change with { Steps = [.. change.Steps.Where(step => step.Replica != replica.Id)] }); }
     }

@@ -6,8 +6,8 @@ namespace Quorate.Replication;
 /// <summary>The state of a shard's group compared with its desired state.</summary>
 /// <param name="Shard">The shard's entry in the map.</param>
 /// <param name="Voters">The members with a voting replica, as last reported to the map.</param>
-/// <param name="Joining">The members that are to get a replica.</param>
-/// <param name="Leaving">The members that are to lose their replica.</param>
+/// <param name="Joining">The members that are assigned a new replica.</param>
+/// <param name="Leaving">The members whose replica is being removed.</param>
 /// <param name="HasQuorum">True if a quorum of the voters is reachable.</param>
 /// <param name="IsUnderReplicated">True if fewer voters are reachable than the shard should have.</param>
 public sealed record PlacedGroup(ShardPlacements Shard, ImmutableArray<NodeId> Voters, ImmutableArray<NodeId> Joining, ImmutableArray<NodeId> Leaving, bool HasQuorum, bool IsUnderReplicated)
@@ -24,7 +24,7 @@ public sealed record PlacedGroup(ShardPlacements Shard, ImmutableArray<NodeId> V
     /// <summary>The members that hold a replica although they lack the label of the keyspace.</summary>
     public ImmutableArray<NodeId> WithoutLabel { get; init; } = [];
 
-    /// <summary>True if requests fail because it has no quorum.</summary>
+    /// <summary>True if requests fail because the group has no quorum, and no other sites can serve them.</summary>
     public bool IsUnavailable => !HasQuorum && !IsKeyspaceAvailable;
 }
 
@@ -39,18 +39,20 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
 {
     private readonly PlacementTable _withStandby = Table;
 
-    /// <summary>The map; see <see cref="PlacementTable.WithoutStandby"/>.</summary>
+    /// <summary>
+    /// The placement map without the replicas of standby members; see <see cref="PlacementTable.WithoutStandby"/>.
+    /// </summary>
     public PlacementTable Table { get; init; } = Table.WithoutStandby;
 
     /// <summary>
-    /// The next steps. The cluster group's leader executes them, and the other members compute the same plan from the
-    /// same load reports. The caller's thread computes it, and not the loop, because it is expensive with thousands of
-    /// groups.
+    /// The planner's next steps. The cluster group's leader executes them, and the other members compute the same plan
+    /// from the same load reports. The plan is computed on the caller's thread, not on the event loop, because that is
+    /// expensive with thousands of groups.
     /// </summary>
     public PlacementPlan Plan => field ??= PlacementPlan.Make(Table, Nodes, Limits, CoolingDown, Keyspaces);
 
     /// <summary>
-    /// The placement of replicas in the standby region, the non-voting members for disaster recovery.
+    /// The placement of replicas in the standby region, which consists of the non-voting members for disaster recovery.
     /// </summary>
     public StandbyLayout Standby => new(_withStandby, Keyspaces);
 
@@ -60,12 +62,14 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     /// <summary>The keyspaces, which identify the shards that are sites.</summary>
     public KeyspaceList Keyspaces { get; init; } = KeyspaceList.Empty;
 
-    /// <summary>The shards whose leader has changed recently, and is therefore not moved again yet.</summary>
+    /// <summary>
+    /// The shards whose leader has changed recently. The planner does not transfer their leadership again yet.
+    /// </summary>
     public IReadOnlySet<ShardId> CoolingDown { get; init; } = ImmutableSortedSet<ShardId>.Empty;
 
     /// <summary>
-    /// Shards that are known to have a quorum, although by the map's stale member list they would need a removed
-    /// member.
+    /// The shards that are known to have a quorum, although the map's stale member list suggests that their quorum
+    /// depends on a removed member.
     /// </summary>
     public IReadOnlySet<ShardId> Shrinking { get; init; } = ImmutableSortedSet<ShardId>.Empty;
 
@@ -96,17 +100,17 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     public PlacementLimits Limits { get; init; } = new();
 
     /// <summary>
-    /// Returns the report without stale facts: an unreachable member leads and sends nothing, and no member holds a
-    /// replica that the map has dropped. The last report of a dead member stays forever, and clients would otherwise be
-    /// sent there.
+    /// Returns the report without stale facts: an unreachable member leads no shard and sends no snapshot, and no
+    /// member holds a replica that the map has dropped. The last load report of a dead member is kept forever, and
+    /// clients would otherwise be directed to that member.
     /// </summary>
     public PlacementReport WithoutStaleLoad() => this with { Nodes = [.. Nodes.Select(member => member with { Load = CurrentLoadOf(member) })] };
 
-    /// <summary>The report with only the members that have a label.</summary>
+    /// <summary>Returns a copy of this report with only the members that have the given label.</summary>
     public PlacementReport WithLabel(
         string label) => this with { Nodes = [.. Nodes.Where(member => member.HasLabel(label))] };
 
-    /// <summary>Every group, in order of its shard.</summary>
+    /// <summary>Returns every group, in order of shard id.</summary>
     public IEnumerable<PlacedGroup> Groups()
     {
         HashSet<NodeId> reachable =
@@ -143,20 +147,21 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
         new(keyspace, Table, Nodes.ToDictionary(static member => member.Node, static member => member.IsReachable));
 
     /// <summary>
-    /// True if the cluster is about to rebuild a site of the keyspace whose members were removed or drained.
+    /// True if the keyspace has a site whose members were removed or drained, and the cluster is about to rebuild that
+    /// site.
     /// </summary>
     public bool RebuildsSiteOf(Keyspace keyspace) => SiteRebuilds.Next(this, keyspace) is not null;
 
-    /// <summary>The keyspaces with a site that shares a member with another, or is outside its region.</summary>
+    /// <summary>The keyspaces with a site that shares a member with another site, or is outside its region.</summary>
     public IEnumerable<Keyspace> KeyspacesWithMisplacedSites() =>
         Keyspaces.All.Where(keyspace => keyspace.Sites.Any(site => MisplacedHosts(keyspace, site).Any()));
 
-    /// <summary>The number of shards that have or are to get a replica on the member.</summary>
+    /// <summary>The number of shards that have, or are assigned, a replica on the member.</summary>
     public int ReplicaCountOn(NodeId node) => Table.All.Count(shard => shard.Desired.Any(placement => placement.Node == node) || shard.Members.Any(member => member.Node == node));
 
     /// <summary>
-    /// Returns the last reported leader, or none, and replica size of each shard. It covers all shards in one pass,
-    /// because there may be thousands.
+    /// Returns each shard's last reported leader (or none) and the live bytes of its largest replica. It covers all
+    /// shards in one pass, because there may be thousands.
     /// </summary>
     public Dictionary<ShardId, (NodeId Leader, long Bytes)> LeadersAndSizes()
     {
@@ -175,8 +180,8 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     }
 
     /// <summary>
-    /// The last reported progress of a shard's snapshots to new replicas. A move is absent if it has not begun, or only
-    /// has to catch up on the log.
+    /// The last reported progress of a shard's snapshots to new replicas. A move is not listed if its snapshot has not
+    /// begun, or if the new replica only has to catch up on the log.
     /// </summary>
     public IEnumerable<SnapshotSendStatus> SnapshotsOf(ShardId shard) => Nodes.SelectMany(static member => member.Load?.OutgoingSnapshots ?? []).Where(transfer => transfer.Shard == shard);
 
@@ -188,7 +193,8 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
         Table.Find(shard) is { } placed ? new LeaderBalancer(this).Successors(placed) : [];
 
     /// <summary>
-    /// Chooses the members for a new shard by the planner's rules. It returns fewer if too few qualify.
+    /// Chooses the members for a new shard by the planner's rules. It returns fewer members than requested if too few
+    /// qualify.
     /// </summary>
     public ImmutableArray<NodeId> ChooseNodes(ShardId shard, int replicas, string label = "")
     {

@@ -5,22 +5,22 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// A node's part in replica placement. It reports its load to the other members and its traits (zone, labels, weight)
-/// to the placement map, and it transfers its leaderships during maintenance or a drain. While it leads the cluster
-/// group, the Raft group that stores the map, it makes a plan every second and proposes the steps.
+/// Runs replica placement on one node. It reports the node's load to the other members and its traits (zone, labels,
+/// weight) to the placement map, and it transfers the node's leaderships during maintenance or a drain. While the node
+/// leads the cluster group (the Raft group that stores the map), it makes a plan every second and proposes the steps.
 /// </summary>
 internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 {
     private readonly SortedDictionary<NodeId, NodeLoad> _loads = [];
     private readonly SortedDictionary<NodeId, Dictionary<ShardId, StandbyReplicaStatus>> _standbyReports = [];
 
-    // The tick of the last contact with each member, or else the tick at which it became known.
+    // The tick of the last contact with each member, or else the tick at which this node learned of the member.
     private readonly SortedDictionary<NodeId, long> _lastContact = [];
 
-    // The NodeCore.TicksWithSkips until which each shard's leader is not moved again.
+    // For each shard, the time (in NodeCore.TicksWithSkips) until which its leadership is not transferred again.
     private readonly SortedDictionary<ShardId, long> _cooldownUntil = [];
 
-    // The NodeCore.TicksWithSkips at which each shard's split was last requested.
+    // For each shard, the time (in NodeCore.TicksWithSkips) at which its split was last requested.
     private readonly SortedDictionary<ShardId, long> _splitRequestedAt = [];
     private readonly SplitMonitor _splitMonitor = new(node, config);
     private readonly WriteRates _writeRates = new();
@@ -30,7 +30,9 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private (PlacementTable Table, ulong State) _emptyPlanInputs = (PlacementTable.Empty, 0);
     private long _reportedTick;
     private long _leadingSince;
-    private long _nextTransfers; // The tick by which the reports show the outcome of the last transfers.
+
+    // The tick by which the load reports show the outcome of the last leadership transfers.
+    private long _nextTransfers;
 
     // The number of proposed moves and splits that have not completed.
     private int _inFlight;
@@ -39,7 +41,9 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private bool _isOutage;
     private bool _isLeading;
 
-    /// <summary>A copy of the set of shards whose leader is not moved yet, because it was moved recently.</summary>
+    /// <summary>
+    /// A copy of the set of shards whose leadership was transferred recently, and is not transferred again yet.
+    /// </summary>
     public IReadOnlySet<ShardId> CoolingDown => _cooldownUntil.Keys.ToHashSet();
 
     /// <summary>
@@ -58,7 +62,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
     private int SecondTicks => Math.Max(1, 1000 / node.Config.TickMilliseconds);
 
-    /// <summary>Sends the reports and makes the plans that are due.</summary>
+    /// <summary>Sends the load report and makes a plan, if they are due.</summary>
     public void Tick()
     {
         node.Moves.Tick(config.MoveBytesPerSecond, SecondTicks);
@@ -94,8 +98,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     /// <summary>Moves the votes of the cluster group to the members that <see cref="ClusterVotes"/> chooses.</summary>
     /// <param name="mapReplica">This node's replica, which leads the cluster group.</param>
     /// <param name="table">The map.</param>
-    /// <param name="with">A member that must get a vote because it is to lead, or none.</param>
-    /// <param name="without">A member that is to be removed, or none.</param>
+    /// <param name="with">A member that must get a vote because it will become the leader, or none.</param>
+    /// <param name="without">A member that is about to be removed, or none.</param>
     /// <returns>True if a membership change was proposed.</returns>
     public bool RebalanceVotes(Replica mapReplica, PlacementTable table, NodeId with, NodeId without)
     {
@@ -103,7 +107,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         if (node.Level < ClusterVotes.Level || !mapReplica.CanChangeMembers) { return false; }
         if (mapReplica.AppliedLevel < ClusterVotes.Level)
         {
-            // An older build must stop first, or it would treat these full members as learners.
+            // The feature level must be in the log first, so that an older build stops. That build would treat full
+            // members without a vote as learners.
             mapReplica.ProposeLevel();
             return false;
         }
@@ -128,13 +133,14 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             && mapReplica.MemberChanges.Propose(
                 new(steps, JointTransition.Auto, default), []) == ProposeOutcome.Appended;
 
-        // While there are too many voters, those that are not caught up lose their vote first, however short their
-        // absence. Three of seven may just have failed, and the other four are then needed.
+        // While there are too many voters, the voters that are not caught up lose their vote first, however briefly
+        // they have been behind. Three of seven voters may just have failed, and the quorum then needs all of the other
+        // four.
         bool KeepsVote(ReplicaId replica) =>
             mapReplica.Membership.IsVoter(replica) && (mapReplica.Membership.Voters.Length <= ClusterVotes.MaxVoters
                 || replica == mapReplica.Id || mapReplica.Peers.IsCaughtUp(replica));
 
-        // A member without traits in the map has never been up.
+        // A member without traits in the map has never run.
         bool IsEligible(Placement member) =>
             member.Node != without && table.Traits.ContainsKey(member.Node) && known.TryGetValue(member.Node, out NodeFacts? reported) && reported is { IsLost: false, Mode: MemberMode.Full } &&
             (mapReplica.Membership.IsVoter(member.Replica) ? reported.UnreachableMilliseconds < config.MoveVoteAfter
@@ -159,20 +165,24 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     public bool HasRecentContact(NodeId member) =>
         node.Now - _lastContact.GetValueOrDefault(member, node.Now) <= 3L * config.LoadReportTicks;
 
-    /// <summary>Reports this member's load in the next tick, because it has changed abruptly.</summary>
+    /// <summary>Reports this member's load in the next tick, because the load has changed abruptly.</summary>
     public void ReportLoadSoon() => _reportedTick = 0;
 
-    /// <summary>Reports this member's load with the next frames, unless the next tick is to do so.</summary>
+    /// <summary>
+    /// Reports this member's load without waiting for a tick, unless a report is already scheduled for the next tick.
+    /// </summary>
     public void ReportLoadNow()
     {
         if (_reportedTick != 0 && !node.IsStopping) { node.RunInControlTurn(ReportLoad); }
     }
 
-    /// <summary>True if a member's last load report says that it refuses writes.</summary>
+    /// <summary>True if a member's last load report says that the member refuses writes.</summary>
     public bool RefusesWrites(NodeId member) =>
         _loads.GetValueOrDefault(member) is { Pressure: >= PlacementPlan.RefusalPressure };
 
-    /// <summary>The members that have last reported that they accept writes, and whose mode lets them lead.</summary>
+    /// <summary>
+    /// The members whose last load report says that they accept writes, and whose mode lets them lead.
+    /// </summary>
     public NodeId[] EligibleLeaders() => node.Map.Placements is not { } table ? [] :
     [
         .. Facts(table).Where(static member => member is { Mode: MemberMode.Full, Load.RefusesWrites: false })
@@ -180,8 +190,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     ];
 
     /// <summary>
-    /// Returns what this node knows about all members. The cluster group's leader is in direct contact with all of
-    /// them. The others rely on load reports, and so use a longer timeout.
+    /// Returns what this node knows about all members. The cluster group's leader is in direct contact with every
+    /// member. The other nodes rely on load reports, and so use a longer timeout.
     /// </summary>
     public ImmutableArray<NodeFacts> Facts(PlacementTable table)
     {
@@ -229,7 +239,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         _writeRates.RetainOnly(replicas.Select(static replica => replica.Shard).ToHashSet());
         _reportedRates.RemoveExpired(node.Milliseconds);
 
-        // An older release closes the connection on the optional parts.
+        // An older release closes the connection if a load report contains the optional fields.
         bool reportsAll = node.Level >= FeatureLevel.ManyKeyspaces;
         (long total, long free) = config.DiskSpace?.Invoke() ?? default;
         if (free < 0) { total = 0; } // The measurement failed, so the size is reported as unknown.
@@ -352,8 +362,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         _emptyPlanInputs = plan.Steps.IsEmpty && plan.Leaders.IsEmpty && _cooldownUntil.Count == 0 ? (table, inputHash) : (PlacementTable.Empty, 0);
     }
 
-    // A shard has a cooldown after each split request, so that one that is rejected repeatedly does not block the
-    // others.
+    // A shard has a cooldown after each split request, so that a split that is rejected repeatedly does not block the
+    // splits of other shards.
     private void BeginNextSplit(PlacementTable table)
     {
         if (_inFlight > 0 || _loads.Values.All(static load => load.Splits.IsEmpty)) { return; }
@@ -432,7 +442,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             }
         }
 
-        // A member that lacks a shard that all members should hold gets it once its disk and its load allow that.
+        // If all members should hold a shard and one member lacks it, that member gets a replica once its disk usage
+        // and write pressure allow. The load therefore matters in that case too.
         int full = facts.Count(static member => member is { IsVoter: true, Mode: not MemberMode.Leaving });
         bool hasChoice = node.Map.Placements!.UsesReplicationFactors || node.Map.Placements.DistributesStandby
             || node.Map.Placements.WithoutStandby.All.Any(shard => shard.Desired.Length < full);

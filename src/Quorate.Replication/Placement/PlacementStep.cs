@@ -5,7 +5,7 @@ namespace Quorate.Replication;
 /// <summary>The reason why a replica moves. The planner checks the reasons in this order.</summary>
 public enum PlacementReason
 {
-    /// <summary>The shard has too few replicas, or one on a member that is lost.</summary>
+    /// <summary>The shard has too few replicas, or has a replica on a lost member.</summary>
     Repair,
 
     /// <summary>A member is being drained.</summary>
@@ -23,7 +23,7 @@ public enum PlacementReason
     /// <summary>A disk is nearly full.</summary>
     FullDisk,
 
-    /// <summary>A member holds more than its share, and another one less.</summary>
+    /// <summary>One member holds more than its share of the load, and another member holds less.</summary>
     Balance,
 }
 
@@ -38,7 +38,9 @@ public enum PlacementReason
 /// <param name="Bytes">The size of the replica.</param>
 public readonly record struct PlacementStep(PlacementReason Reason, ShardId Shard, LogIndex DesiredAt, NodeId To, NodeId From, long Bytes);
 
-/// <summary>A shard's leadership goes to another member that holds it. No data moves.</summary>
+/// <summary>
+/// Transfers a shard's leadership to another member that holds a replica of the shard. No data moves.
+/// </summary>
 /// <param name="Shard">The shard.</param>
 /// <param name="From">The current leader.</param>
 /// <param name="To">The new leader.</param>

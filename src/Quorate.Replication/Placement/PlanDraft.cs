@@ -82,14 +82,15 @@ internal sealed class PlanDraft
     public bool IsFull => _steps.Count >= _limits.MaxSteps;
 
     /// <summary>
-    /// The distinct member labels that the shards require, in order. The empty label stands for shards that require
-    /// none.
+    /// The distinct member labels that the shards require, in order. The empty label stands for shards that require no
+    /// label.
     /// </summary>
     public IEnumerable<string> Labels =>
         Shards.Select(static shard => shard.Label).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal);
 
     /// <summary>
-    /// The zone rules for the members with a label. A shard that requires the label can use only their zones.
+    /// The zone rules for the members with a label. A shard that requires the label can use only the zones of those
+    /// members.
     /// </summary>
     public ZoneRules ZonesOf(string label) =>
         label.Length == 0 ? Zones
@@ -97,7 +98,7 @@ internal sealed class PlanDraft
         : _labelZones[label] = ZoneRules.Of([.. Nodes.Where(node => node.HasLabel(label))]);
 
     /// <summary>
-    /// True if the shard's keyspace is being split into more shards. Optional moves would only delay that.
+    /// True if the shard's keyspace is being split into more shards. Optional moves would only delay the splits.
     /// </summary>
     public bool IsGrowing(ShardPlacements shard) => _keyspaces?.Find(shard.Shard) is { TargetShardCount: > 0 };
 
@@ -130,7 +131,10 @@ internal sealed class PlanDraft
     /// <summary>True if the shard's reported members are the desired ones, and this plan has no step for it.</summary>
     public bool IsSettled(ShardPlacements shard) => !_plannedShards.Contains(shard.Shard) && shard.Desired.SequenceEqual(shard.Members);
 
-    /// <summary>True if a replica may be replaced: the group is settled, or waits only for lost members.</summary>
+    /// <summary>
+    /// True if a replica may be replaced: the group is settled (see <see cref="IsSettled"/>), or waits only for lost
+    /// members.
+    /// </summary>
     public bool IsRepairable(ShardPlacements shard)
     {
         if (_plannedShards.Contains(shard.Shard) || shard.Members.IsEmpty) { return false; }
@@ -174,15 +178,15 @@ internal sealed class PlanDraft
     }
 
     /// <summary>
-    /// Chooses the best member that may receive a replica now, or none: first by zone, then by load relative to its
-    /// weight. A deterministic hash breaks ties.
+    /// Chooses the best member that may receive a replica now, or none. Members are ranked first by zone, then by load
+    /// relative to their weight. A deterministic hash breaks ties.
     /// </summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="without">The member that gives up its replica, or none.</param>
+    /// <param name="without">The member whose replica is removed, or none.</param>
     /// <param name="isRepair">True if the shard lacks a replica.</param>
     /// <param name="mayLackLabel">
-    /// True to accept a member without the shard's label if none with it can take the replica. A member that is only
-    /// busy with other transfers can take it.
+    /// True to accept a member without the shard's label if no member with the label can host the replica. A member
+    /// that is only busy with other transfers counts as able to host it.
     /// </param>
     public NodeId ChooseTarget(ShardPlacements shard, NodeId without, bool isRepair = false, bool mayLackLabel = false)
     {
@@ -215,11 +219,12 @@ internal sealed class PlanDraft
         _nodes.TryGetValue(node, out NodeDraft? draft) && CanReceive(draft, shard, _limits.ReceivePercent);
 
     /// <summary>
-    /// Returns each member's share of the shards that have a replication factor, and how far it is above that share.
-    /// Both are in the units of <see cref="CostOf"/>, and assume that each shard has its desired number of replicas.
+    /// Returns each member's share of the shards that have a replication factor, and how far the member's load is above
+    /// that share. Both are in the units of <see cref="CostOf"/>, and assume that each shard has its desired number of
+    /// replicas.
     /// </summary>
     /// <param name="label">
-    /// Only the shards that require this label count, and only the members that have it get shares.
+    /// Only the shards that require this label count, and only the members that have the label get shares.
     /// </param>
     public SortedDictionary<NodeId, (long Above, long Share)> Shares(string label)
     {
@@ -243,7 +248,9 @@ internal sealed class PlanDraft
     /// <summary>A node's disk usage in percent, including incoming replicas; 0 if it is unknown.</summary>
     public int DiskPercentOf(NodeId node) => _nodes[node].DiskPercentWith(0);
 
-    /// <summary>A deterministic hash of a shard and a node, which breaks ties alike on every member.</summary>
+    /// <summary>
+    /// A deterministic hash of a shard and a node, which breaks ties in the same way on every member.
+    /// </summary>
     public static ulong TieBreaker(ShardId shard, NodeId node)
     {
         unchecked
@@ -260,7 +267,7 @@ internal sealed class PlanDraft
             node.Facts is { IsVoter: true, IsLost: false, Mode: not MemberMode.Leaving } && node.Facts.HasLabel(label));
 
     // Volumes can fill disks beyond the usual limit for moves. The member that replaces such a disk must be able to
-    // receive all of them, so a repair may use a higher limit.
+    // receive all of that disk's volumes, so a repair may use a higher limit.
     private int RepairPercent(ShardPlacements shard, string label) =>
         IsVolume(shard) && !RemainingMembers(label).Any(node =>
             shard.Desired.All(placement => placement.Node != node.Facts.Node)
@@ -291,7 +298,7 @@ internal sealed class PlanDraft
             reported.Shards.Aggregate(
                 Int128.Zero, static (sum, replica) => replica.Volume is null ? sum : sum + replica.Bytes));
 
-        private readonly Dictionary<string, long> _costs = new(StringComparer.Ordinal); // By the label of the shards.
+        private readonly Dictionary<string, long> _costs = new(StringComparer.Ordinal); // Keyed by shard label.
 
         public NodeFacts Facts => facts;
 

@@ -3,17 +3,17 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The write rate of each shard, as the members with its replicas have reported it. A restarted member has lost its
-/// measurements and would look idle, so a lower rate is ignored for ten minutes.
+/// The write rate of each shard, as reported by the members that hold the shard's replicas. A restarted member has lost
+/// its measurements and would look idle, so a lower rate is ignored for ten minutes.
 /// </summary>
 internal sealed class ReportedWriteRates
 {
-    private const long RetentionMilliseconds = 600_000; // Milliseconds: twice the smoothing period of WriteRates.
+    private const long RetentionMilliseconds = 600_000; // Twice the smoothing period of WriteRates.
 
     private readonly Dictionary<ShardId, (long Pace, long Until)> _reported = [];
 
-    /// <summary>Returns a load report with each write rate raised to the remembered one.</summary>
-    /// <param name="load">The report as it was received.</param>
+    /// <summary>Returns a load report with each write rate raised to the shard's retained rate.</summary>
+    /// <param name="load">The load report as it was received.</param>
     /// <param name="milliseconds">The time on a monotonic clock.</param>
     public NodeLoad WithRetainedRate(NodeLoad load, long milliseconds) => load with { Shards = [.. load.Shards.Select(replica => replica with { WriteRate = WithRetainedRate(replica, milliseconds) })] };
 

@@ -10,14 +10,18 @@ namespace Quorate.Replication;
 public static class SitePlacer
 {
     /// <summary>Places one site for each region. A site gets fewer members than requested if too few qualify.</summary>
-    /// <param name="report">The members.</param>
-    /// <param name="regions">The region of each new site, which is empty if the keyspace has no regions.</param>
-    /// <param name="replicas">The replicas of each site.</param>
+    /// <param name="report">The placement report that lists the candidate members.</param>
+    /// <param name="regions">
+    /// The region of each new site. A region is the empty string if the keyspace has no regions.
+    /// </param>
+    /// <param name="replicas">The number of replicas of each site.</param>
     /// <param name="occupied">The members that hold the keyspace's other sites.</param>
     /// <param name="mayShare">
-    /// True to let sites share members, as evenly as possible, if there are too few members to keep them apart.
+    /// True to let sites share members, as evenly as possible, if there are too few members to keep the sites apart.
     /// </param>
-    /// <param name="label">Members with this label come first. To allow no others, filter the report.</param>
+    /// <param name="label">
+    /// Members with this label are preferred. To exclude all other members, filter <paramref name="report"/>.
+    /// </param>
     public static ImmutableArray<SitePlacement> Choose(
         PlacementReport report, IEnumerable<string> regions, int replicas, IEnumerable<NodeId> occupied,
         bool mayShare = false, string label = "")

@@ -10,7 +10,8 @@ namespace Quorate.Replication;
 internal static class SiteRebuilds
 {
     /// <summary>
-    /// Returns the next site to replace, with its new members; null if none needs it, or no member can host it.
+    /// Returns the next site to replace, with its new members; null if no site needs to be replaced, or no member can
+    /// host the replacement.
     /// </summary>
     public static PlacementChange.Site? Next(PlacementReport report, Keyspace keyspace)
     {
@@ -33,7 +34,7 @@ internal static class SiteRebuilds
             && report.Table.TraitsOf(soleHost).Mode == MemberMode.Leaving && census.CanDeclareLost(site, soleHost);
     }
 
-    // The report with only those members whose disks can take a copy of the keyspace.
+    // Returns a copy of the placement report with only those members whose disks can take a copy of the keyspace.
     private static PlacementReport WithFreeSpace(PlacementReport report, Keyspace keyspace)
     {
         Dictionary<ShardId, (NodeId Leader, long Bytes)> usage = report.LeadersAndSizes();

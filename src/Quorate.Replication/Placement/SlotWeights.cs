@@ -4,7 +4,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Adds up the bytes of a shard's rows by hash slot, and finds the slot at which a split divides them most evenly.
+/// Adds up the bytes of a shard's rows by hash slot, and finds the slot at which a split divides those bytes most
+/// evenly.
 /// </summary>
 /// <param name="slots">
 /// The shard's hash slots. Rows of other slots, such as those left over from a split, are ignored.
@@ -20,7 +21,7 @@ internal sealed class SlotWeights(SlotRange slots, ReadOnlyMemory<byte> firstRow
     /// <summary>The bytes of all slots.</summary>
     public long Total => _bytes.Sum();
 
-    /// <summary>Counts a row.</summary>
+    /// <summary>Adds a row's bytes to the total of its slot.</summary>
     public void Add(ReadOnlySpan<byte> row, long bytes)
     {
         if (row.Length < _prefix.Length + sizeof(ushort) || !row.StartsWith(_prefix)) { return; }
@@ -43,7 +44,7 @@ internal sealed class SlotWeights(SlotRange slots, ReadOnlyMemory<byte> firstRow
             long lighter = Math.Min(below, total - below);
             bool isNearer = lighter == best.Lighter && Math.Abs(slot - middle) < Math.Abs(best.Slot - middle);
 
-            // No shard may have slot 0 alone.
+            // No shard may consist of only slot 0.
             if (slot > 1 && (lighter > best.Lighter || isNearer)) { best = (lighter, slot); }
         }
 

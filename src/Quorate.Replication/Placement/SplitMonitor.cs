@@ -12,7 +12,9 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class SplitMonitor(NodeCore node, PlacementConfig config)
 {
-    private const int BusyReports = 12; // Load reports for which a shard must stay busy: a minute by default.
+    // The number of load report intervals for which a shard's write rate must stay above the split threshold: a minute
+    // by default.
+    private const int BusyReports = 12;
 
     // A large shard is scanned again after it has changed by an eighth of the threshold.
     private const int ScansPerThreshold = 8;
@@ -111,7 +113,7 @@ internal sealed class SplitMonitor(NodeCore node, PlacementConfig config)
                 view.Dispose();
                 _isScanning = false;
 
-                // The scrubber deals with damage. The scan is repeated after the others that are due.
+                // The scrubber handles corrupt files. A failed scan is repeated after the other scans that are due.
                 if (failure is not (null or DiskException or CorruptFileException)) { throw failure; }
                 if (failure is not null) { tracker.LastScan = tracker.LastScan with { Size = 0 }; }
                 long threshold = tracker.Basis.Policy.Bytes;
@@ -123,7 +125,7 @@ internal sealed class SplitMonitor(NodeCore node, PlacementConfig config)
             })));
     }
 
-    // Measurements start again when any of this changes.
+    // The conditions under which a shard is measured. Its measurements restart when any of these values changes.
     private sealed record Basis(SlotRange Slots, SplitPolicy Policy, ShardId LastSplit);
 
     private readonly record struct Sample(long Tick, long Milliseconds, long AppliedBytes, long Size)

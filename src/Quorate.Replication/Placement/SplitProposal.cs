@@ -5,20 +5,20 @@ namespace Quorate.Replication;
 /// <summary>Why a shard should be split.</summary>
 public enum SplitReason : byte
 {
-    /// <summary>It has reached <see cref="SplitPolicy.Bytes"/>.</summary>
+    /// <summary>The shard's size has reached <see cref="SplitPolicy.Bytes"/>.</summary>
     Size = 0,
 
-    /// <summary>It has stayed above <see cref="SplitPolicy.BytesPerSecond"/>.</summary>
+    /// <summary>The shard's write rate has stayed above <see cref="SplitPolicy.BytesPerSecond"/>.</summary>
     Load = 1,
 }
 
 /// <summary>An automatic split that a shard's leader proposes in its load report.</summary>
 /// <param name="Shard">The shard.</param>
 /// <param name="LastSlot">
-/// The shard's last slot when it was measured. Any split changes that, which invalidates the proposal.
+/// The shard's last slot when it was measured. Any split changes the last slot, which invalidates the proposal.
 /// </param>
 /// <param name="Slot">The first slot of the new shard.</param>
-/// <param name="Reason">Why it should be split.</param>
+/// <param name="Reason">Why the shard should be split.</param>
 /// <param name="Amount">
 /// The shard's size in bytes, or its write rate in bytes per second, depending on the reason.
 /// </param>

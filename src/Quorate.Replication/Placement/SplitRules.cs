@@ -2,31 +2,40 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>Decides which proposed split begins next, from the map and the reports alone. See Splits.md.</summary>
+/// <summary>
+/// Decides which proposed split begins next, using only the placement map and the load reports. See Splits.md.
+/// </summary>
 public static class SplitRules
 {
     /// <summary>
-    /// The maximum number of shards that automatic splits give a keyspace. One transaction can still span them all.
+    /// The maximum number of shards that automatic splits give a keyspace. One transaction can still span all of those
+    /// shards.
     /// </summary>
     public const int MaxShards = 128;
 
     /// <summary>
-    /// The maximum number of a keyspace's shards per member for splits by load. More shards would find no idle CPU.
+    /// Splits by load stop when a keyspace has this many shards per member. More shards would not add throughput,
+    /// because no CPU would be idle.
     /// </summary>
     public const int MaxBusyShardsPerMember = 8;
 
-    /// <summary>Automatic splits stop when a member has this many replicas, because each one needs memory.</summary>
+    /// <summary>
+    /// Automatic splits stop when a member has this many replicas, because each replica needs memory.
+    /// </summary>
     public const int MaxReplicasPerMember = 1_000;
 
     /// <summary>
-    /// Automatic splits stop when the cluster has this many shards. The other half of its limit is reserved for new
-    /// keyspaces.
+    /// Automatic splits stop when the cluster has this many shards. The other half of the cluster's shard limit is
+    /// reserved for new keyspaces.
     /// </summary>
     public const int MaxClusterShards = 5_000;
 
-    /// <summary>Returns the split to begin, or null. Size goes before load, and larger amounts go first.</summary>
+    /// <summary>
+    /// Returns the split to begin, or null. Splits by size take priority over splits by load. Within each kind, the
+    /// largest or busiest shard is split first.
+    /// </summary>
     /// <param name="report">The map and the members.</param>
-    /// <param name="coolingDown">The shards whose split was requested a moment ago.</param>
+    /// <param name="coolingDown">The shards whose split was requested recently.</param>
     public static SplitProposal? Next(PlacementReport report, IReadOnlySet<ShardId> coolingDown)
     {
         ArgumentNullException.ThrowIfNull(report);

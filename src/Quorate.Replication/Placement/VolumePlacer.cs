@@ -20,10 +20,10 @@ public static class VolumePlacer
     }
 
     /// <summary>
-    /// Chooses the members for a new volume. All of them must accept writes now if it is erasure-coded, and otherwise a
-    /// quorum.
+    /// Chooses the members for a new volume. For an erasure-coded volume, all chosen members must accept writes now.
+    /// For a replicated volume, a quorum of them must.
     /// </summary>
-    /// <returns>Done; NoLeader if too few members are reachable; NoSpace if too few have room.</returns>
+    /// <returns>Done; NoLeader if too few members are reachable; NoSpace if too few members have free space.</returns>
     internal static RequestOutcome Choose(
         PlacementReport report, Keyspace keyspace, ShardId volume, ErasureScheme code,
         out ImmutableArray<NodeId> nodes)
@@ -33,7 +33,7 @@ public static class VolumePlacer
             ? Math.Min(eligible.Length, report.Table.VolumeReplicas(keyspace, eligible.Length))
             : code.Fragments;
 
-        // Members without the keyspace's label get a replica only if too few with it are left.
+        // Members without the keyspace's label get a replica only if too few members with the label are left.
         string label = report.Table.LabelOf(keyspace);
         NodeFacts[] labeled = [.. eligible.Where(member => member.HasLabel(label) && !member.IsLost)];
         bool requiresLabel = label.Length > 0 && Capacity(labeled, code) >= replicas;
@@ -68,7 +68,7 @@ public static class VolumePlacer
     private static bool AcceptsWrites(NodeFacts member) =>
         member is { IsReachable: true, Load: null or { Pressure: < PlacementPlan.RefusalPressure } };
 
-    // The loss of one zone must not cost more fragments than the code can replace.
+    // The loss of one zone must not cost more fragments than the erasure code can reconstruct.
     private static int ZoneLimit(NodeFacts[] members, ErasureScheme code) =>
         code.IsNone || members.All(member => member.Traits.Zone == members[0].Traits.Zone) ? int.MaxValue : code.Parity;
 }

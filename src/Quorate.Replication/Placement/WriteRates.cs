@@ -13,20 +13,21 @@ internal sealed class WriteRates
     public const long MaxRate = 1L << 40;
 
     private const long MinRate = 4096; // A lower rate is reported as 0.
-    private const long SmoothingSeconds = 300; // Seconds.
+    private const long SmoothingSeconds = 300;
     private const long RecentMilliseconds = 20_000;
 
     private readonly Dictionary<ShardId, (long Written, long Milliseconds, long Pace, long Reported)> _samples = [];
     private readonly Dictionary<ShardId, long> _recent = [];
 
     /// <summary>
-    /// The write rate as of the last sample. It is not rounded, and follows the load within a minute.
+    /// Returns a shard's write rate as of the last sample. This rate is not rounded, and follows the load within a
+    /// minute.
     /// </summary>
     public long RecentRateOf(ShardId shard) => _recent.GetValueOrDefault(shard);
 
     /// <summary>Records a sample, and returns the rate to report.</summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="appliedBytes">Bytes of entries that its replica has applied since it was opened.</param>
+    /// <param name="appliedBytes">Bytes of entries that the shard's replica has applied since it was opened.</param>
     /// <param name="milliseconds">The time on a monotonic clock.</param>
     public long Update(ShardId shard, long appliedBytes, long milliseconds)
     {
@@ -34,7 +35,7 @@ internal sealed class WriteRates
         long elapsed = milliseconds - since;
         if (elapsed > 0)
         {
-            // The counter falls if another replica has replaced the sampled one.
+            // The counter decreases if a new replica has replaced the replica that was sampled before.
             long currentRate = (long)Int128.Min((Int128)Math.Max(0, appliedBytes - before) * 1000 / elapsed, MaxRate);
             rate += (long)((Int128)(currentRate - rate) * elapsed / (elapsed + (SmoothingSeconds * 1000)));
             long recent = RecentRateOf(shard);
@@ -48,7 +49,7 @@ internal sealed class WriteRates
         return reported;
     }
 
-    /// <summary>Drops the samples of all shards except these.</summary>
+    /// <summary>Drops the samples of all shards except the given shards.</summary>
     public void RetainOnly(IReadOnlySet<ShardId> shards)
     {
         foreach (ShardId removed in _samples.Keys.Where(shard => !shards.Contains(shard)).ToArray())

@@ -5,12 +5,12 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Scores the distribution of a shard's replicas over zones. At each level of <c>region/rack</c>, no zone should hold
-/// more replicas than necessary. A move must lower the score, so replicas do not move forever where the zones cannot be
-/// even.
+/// more replicas than necessary. A move must lower the score, so replicas do not move forever when an even distribution
+/// is impossible.
 /// </summary>
 internal sealed class ZoneRules
 {
-    private const int Radix = 8; // The radix of the score. Each level's excess is capped below it.
+    private const int Radix = 8; // The radix of the score. Each level's excess is capped at Radix - 1.
 
     private readonly Dictionary<NodeId, int[]> _zones = []; // The id of each node's zone at each level.
     private readonly int[] _counts; // The number of zones at each level.
@@ -43,7 +43,8 @@ internal sealed class ZoneRules
         new([.. nodes.Where(static node => node is { IsVoter: true, IsLost: false } && node.Mode != MemberMode.Leaving).Select(static node => node.Traits)]);
 
     /// <summary>
-    /// Returns the score of the members that host a shard, which is 0 if no zone has too many. Outer levels weigh more.
+    /// Returns the score of the members that host a shard, which is 0 if no zone has too many replicas. Outer levels,
+    /// such as the region, weigh more than inner levels.
     /// </summary>
     public int Excess(IReadOnlyCollection<NodeId> hosts, int replicas)
     {
@@ -54,7 +55,7 @@ internal sealed class ZoneRules
             int tooMany = 0;
             foreach (NodeId host in hosts)
             {
-                // Each holder beyond its zone's quota counts as one excess replica.
+                // Each host beyond its zone's quota counts as one excess replica.
                 if (!_zones.TryGetValue(host, out int[]? zones)) { continue; }
                 int before = 0;
                 foreach (NodeId other in hosts)

@@ -5,20 +5,23 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Deduplicates commands (Raft thesis, section 6.3). A command is identified by its session (one run of the node that
-/// admitted it) and a sequence number. Each applied entry leaves an <see cref="AppliedRecord"/> in the store, with its
-/// commands and their short replies. The in-memory table is rebuilt from these records.
+/// Deduplicates commands (Raft thesis, section 6.3). A command is identified by its session (one incarnation of the
+/// node that admitted it) and a sequence number. Each applied entry leaves an <see cref="AppliedRecord"/> in the store,
+/// with its commands and their short replies. The in-memory table is rebuilt from these records.
 /// </summary>
 /// <param name="window">The number of entries for which a duplicate is detected.</param>
 internal sealed class AppliedCommands(int window)
 {
-    private const int DeletionBatchDivisor = 8; // Old records are deleted in batches of this part of the window.
+    // Old records are deleted in batches of window / DeletionBatchDivisor entries.
+    private const int DeletionBatchDivisor = 8;
 
     private readonly SessionTable _sessions = new();
     private readonly ByteWriter _record = new();
     private uint _recordCount;
-    private LogIndex _lastRecordIndex; // Invariant: it rises, because each entry is applied once and in order.
-    private LogIndex _firstRecordIndex; // The records before it are deleted.
+
+    // Invariant: this index only increases, because each entry is applied once and in order.
+    private LogIndex _lastRecordIndex;
+    private LogIndex _firstRecordIndex; // The records before this index have been deleted.
 
     /// <summary>The number of <see cref="StorageEngine.Writes"/> that these records account for.</summary>
     public ulong EngineWrites { get; private set; }
@@ -47,12 +50,14 @@ internal sealed class AppliedCommands(int window)
     public bool Contains(ulong session, ulong sequence) => _sessions.Contains(session, sequence);
 
     /// <summary>
-    /// True if the entry comes more than the window after <paramref name="firstIndex"/>, the commit index at which the
-    /// command was admitted. The record of an earlier application may then have been deleted.
+    /// True if the entry's index is more than one deduplication window after <paramref name="firstIndex"/>, the commit
+    /// index at which the command was admitted. The record of an earlier application may then have been deleted.
     /// </summary>
     public bool IsTooOld(LogIndex firstIndex, LogIndex entry) => entry.Value > firstIndex.Value + (ulong)window;
 
-    /// <summary>Rebuilds the table from the store, and sets the clock, which the same records hold.</summary>
+    /// <summary>
+    /// Rebuilds the table from the store, and restores the shard's clock, which is stored in the same records.
+    /// </summary>
     public void Load(StorageEngine engine, string directory, ReplicaClock clock)
     {
         _sessions.Clear();
@@ -123,7 +128,7 @@ internal sealed class AppliedCommands(int window)
     /// <summary>Releases the buffer if it is larger than the given size.</summary>
     public void TrimBuffer(int maxRetainedBytes) => _record.Clear(maxRetainedBytes);
 
-    // One range deletion is one record in the store. A deletion of each record would double the cost of an entry.
+    // One range deletion is one record in the store. Deleting each record separately would double the cost of an entry.
     private void DeleteRecordsBefore(StorageEngine engine, LogIndex before, Span<byte> key)
     {
         Span<byte> first = stackalloc byte[key.Length];

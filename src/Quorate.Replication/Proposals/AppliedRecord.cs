@@ -23,7 +23,7 @@ internal ref struct AppliedRecord
     /// <summary>The entry's timestamp.</summary>
     public HybridTime Stamp { get; }
 
-    /// <summary>Reads the next command. Returns false after the last one, or if the record is malformed.</summary>
+    /// <summary>Reads the next command. Returns false after the last command, or if the record is malformed.</summary>
     public bool TryNext(out ulong session, out ulong sequence, out bool hasReply, out ReadOnlySpan<byte> reply)
     {
         (session, sequence, hasReply) = (0, 0, false);
@@ -38,7 +38,7 @@ internal ref struct AppliedRecord
         return !_reader.Failed;
     }
 
-    /// <summary>Reads the shard's clock after the last command; null if the record has none.</summary>
+    /// <summary>Reads the shard's clock after the last command; null if the record has no clock.</summary>
     /// <param name="isWellFormed">False if the record is malformed.</param>
     public long? ReadClock(out bool isWellFormed)
     {

@@ -5,12 +5,14 @@ namespace Quorate.Replication;
 /// <summary>
 /// Admission control for the commands of clients and of other members. When flushes and compactions fall behind,
 /// commands are refused here, so that memtables and level 0 stay bounded. Committed entries are always applied. An
-/// ordered command, which must follow the earlier ones of its connection, is held back instead if possible. A host
-/// command is an internal command that the replication layer applies instead of the state machine.
+/// ordered command, which must follow the earlier commands of its connection, is held instead of refused if possible. A
+/// host command is an internal command that the replication layer applies instead of the state machine.
 /// </summary>
 internal sealed class CommandAdmission
 {
-    /// <summary>Larger commands are admitted one at a time, because a leader holds many copies of each.</summary>
+    /// <summary>
+    /// Larger commands are admitted one at a time, because a leader holds many copies of each command.
+    /// </summary>
     public const int HugeCommandBytes = 16 * 1024 * 1024;
 
     private readonly ShardLoop _loop;
@@ -35,8 +37,8 @@ internal sealed class CommandAdmission
 
     /// <summary>
     /// True if the queues are so full that even lease renewals and other commands that extend a deadline are refused.
-    /// The shard's clock must then stop, or leases would expire that clients tried to renew. Large commands are not
-    /// counted, because none of them extends a deadline.
+    /// The shard's clock must then stop, or leases would expire although clients tried to renew them. Large commands
+    /// are not counted, because none of them extends a deadline.
     /// </summary>
     public bool IsSaturated =>
         _proposals.Bytes - _proposals.LargeBytes > Config.MaxWaitingBytes ||
@@ -47,12 +49,14 @@ internal sealed class CommandAdmission
     private bool IsDiskFull =>
         _loop.View.DiskNearlyFull && !(_replica.Shard == ShardId.First && Config.HasSpaceForDefault());
 
-    // On a full disk the engine may stay behind until a deletion frees space, so commands that free space are limited
-    // by memtable memory, not by write pressure.
+    // On a full disk the engine's flushes and compactions may stay behind until a deletion frees space, so commands
+    // that free space are limited by memtable memory, not by write pressure.
     private bool HasMemoryForDeletions =>
         _replica.Engine.UnflushedBytes < (Config.Engine.MaxWaitingMemTables + 2L) * Config.Engine.MemTableBytes;
 
-    /// <summary>Admits, holds or refuses a client's command. It is completed by its deadline at the latest.</summary>
+    /// <summary>
+    /// Admits, holds or refuses a client's command. The request is completed by its deadline at the latest.
+    /// </summary>
     public void Propose(ProposeRequest request)
     {
         bool isBlockedByPredecessor = request.Order is { IsBroken: true } or { AwaitingAdmission.Count: > 0 };
@@ -83,14 +87,16 @@ internal sealed class CommandAdmission
         }
     }
 
-    /// <summary>Admits or refuses a batch of forwarded commands that includes ordered ones.</summary>
+    /// <summary>Admits or refuses a batch of forwarded commands that includes ordered commands.</summary>
     public void AdmitForwarded(NodeId origin, ForwardHeader header, List<QueuedCommand> commands)
     {
         _leaderQueue.DropExpired(header.Session, header.GivenUp);
         AdmitForwarded(origin, commands, isTermMismatch: header.Term != _replica.Term);
     }
 
-    /// <summary>Admits or refuses commands that another member forwards to this one as the leader.</summary>
+    /// <summary>
+    /// Admits or refuses commands that another member forwards to this member, which it believes to be the leader.
+    /// </summary>
     public void AdmitForwarded(NodeId origin, List<QueuedCommand> commands, bool isTermMismatch)
     {
         foreach (QueuedCommand command in commands)
@@ -110,14 +116,17 @@ internal sealed class CommandAdmission
     /// <summary>Admits the held requests for which there is room, and refuses those past their deadline.</summary>
     public void ReleaseHeld() => _held.Release(_replica.RequestTick);
 
-    /// <summary>Admits all held requests, so that closing the replica completes them with the pending ones.</summary>
+    /// <summary>
+    /// Admits all held requests, so that closing the replica completes them together with the pending requests.
+    /// </summary>
     public void AdmitAllHeld() => _held.AdmitAll();
 
     private RequestOutcome? GetRejection(ProposeRequest request) => GetRejection(
         request.Command, _proposals.Bytes, Math.Max(_proposals.LargeBytes, _leaderQueue.LargeBytes),
         request.Command.Length);
 
-    // Returns the reason to refuse a command, or null. The state machine classifies the command only during a shortage.
+    // Returns the reason to refuse a command, or null. The state machine classifies the command only if the replica is
+    // busy or the disk is nearly full.
     private RequestOutcome? GetRejection(
         ReadOnlyMemory<byte> command, long queuedBytes, long queuedLargeBytes, int addedBytes)
     {
@@ -137,7 +146,7 @@ internal sealed class CommandAdmission
     }
 
     // While writes are throttled, the queues may hold what can be written in 250 ms (small commands) or 1 s (large
-    // ones). Further commands would only time out in the queue.
+    // commands). Further commands would only time out in the queue.
     private bool ExceedsQueueLimits(long queuedBytes, long queuedLargeBytes, int addedBytes, int commandBytes)
     {
         if (queuedBytes + addedBytes > Config.MaxWaitingBytes) { return true; }

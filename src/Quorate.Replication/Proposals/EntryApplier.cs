@@ -11,26 +11,31 @@ internal sealed class EntryApplier(
     Replica replica, IStateMachine machine, ReplicaClock clock, CommandSteps steps, LeaderQueue queue,
     AppliedCommands applied, ProposalQueue proposals, ReplyQueue replies, ShardRestore restore)
 {
-    private const int DefaultKeysPerStep = 10_000; // The keys per step, which take tens of milliseconds.
-    private const long MaxEntryReplyBytes = 8 * 1024 * 1024; // All releases must agree on it.
+    private const int DefaultKeysPerStep = 10_000; // A step with this many keys takes tens of milliseconds.
+    private const long MaxEntryReplyBytes = 8 * 1024 * 1024; // This value must be the same in all releases.
 
     private readonly ByteWriter _reply = new();
 
     // Invariant: at most one of _deferredCommand and _pausedAfter is set, and it refers to the entry at
     // _interruptedIndex.
     private LogIndex _interruptedIndex; // The last entry that was interrupted. Its elapsed time is counted only once.
-    // The command that runs in steps, counted from 1 in its entry.
+    // The command that is being applied in steps. Number is its 1-based position in the entry, or 0 if there is no such
+    // command.
     private (int Number, bool IsAwaited) _deferredCommand;
-    private int _pausedAfter; // The commands of the current entry that were applied when the turn's time ran out.
+
+    // The number of the current entry's commands that had been applied when the time budget ran out.
+    private int _pausedAfter;
 
     // The size of the replies that the current entry has produced so far.
     private long _entryReplyBytes;
 
-    /// <summary>True if the turn's time has run out between two commands of an entry.</summary>
+    /// <summary>True if the time budget ran out between two commands of an entry.</summary>
     public bool IsPaused => _pausedAfter > 0;
 
     /// <summary>Applies an entry, or continues it.</summary>
-    /// <returns>False if a command is incomplete or the time has run out. The caller must pass it again.</returns>
+    /// <returns>
+    /// False if a command is incomplete or the time budget has run out. The caller must then pass the same entry again.
+    /// </returns>
     public bool TryApply(in LogEntry entry, TurnBudget? turnBudget)
     {
         Invariant.Holds(
@@ -97,9 +102,9 @@ internal sealed class EntryApplier(
                 continue;
             }
 
-            // Once the entry's replies are too large, every replica skips its remaining commands, and their members
-            // resend them. Commands that extend a deadline still run, or the entry's timer could expire a renewed
-            // lease.
+            // Once the entry's replies are too large, every replica skips its remaining commands, and the members that
+            // admitted those commands resend them. Commands that extend a deadline still run, or the entry's timer (its
+            // instruction to expire what is due) could expire a lease that a client has renewed.
             if (_entryReplyBytes > MaxEntryReplyBytes && !HostCommand.IsHostCommand(command) &&
                 (machine.Transactions?.UrgencyOf(command) ?? machine.UrgencyOf(command))
                     != CommandUrgency.MovesDeadline)

@@ -2,8 +2,8 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Ordered requests that a busy replica cannot admit yet. A <see cref="CommandOrder"/> stands for one connection, whose
-/// commands must be applied in the order in which they were sent. They wait here instead of being refused, because the
-/// client would retry a refused request behind those that it has sent in the meantime.
+/// commands must be applied in the order in which they were sent. The requests wait here instead of being refused,
+/// because the client would retry a refused request after the requests that it has sent in the meantime.
 /// </summary>
 /// <param name="getRejection">Returns the reason why the replica cannot admit a request now, or null.</param>
 /// <param name="admit">Admits a request.</param>
@@ -17,7 +17,9 @@ internal sealed class HeldRequests(Func<ProposeRequest, RequestOutcome?> getReje
     /// <summary>True if no request waits.</summary>
     public bool IsEmpty => _orders.Count == 0;
 
-    /// <summary>Queues a request behind the others of its connection, at most until its deadline.</summary>
+    /// <summary>
+    /// Queues a request behind the other requests of its connection. The request waits at most until its deadline.
+    /// </summary>
     public void Add(CommandOrder order, ProposeRequest request)
     {
         if (order.AwaitingAdmission.Count == 0) { _orders.Enqueue(order); }
@@ -35,11 +37,13 @@ internal sealed class HeldRequests(Func<ProposeRequest, RequestOutcome?> getReje
             if (order.AwaitingAdmission.Count > 0) { _orders.Enqueue(order); }
         }
 
-        // Rotates the connections, so that one cannot take all the capacity.
+        // Rotates the connections, so that no single connection can take all the capacity.
         if (_orders.Count > 1) { _orders.Enqueue(_orders.Dequeue()); }
     }
 
-    /// <summary>Admits all requests, so that closing the replica completes them with the pending ones.</summary>
+    /// <summary>
+    /// Admits all requests, so that closing the replica completes them together with the pending requests.
+    /// </summary>
     public void AdmitAll()
     {
         while (_orders.TryDequeue(out CommandOrder? order))

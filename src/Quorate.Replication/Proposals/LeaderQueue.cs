@@ -5,8 +5,8 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The commands that wait at the leader to be appended, both its own and forwarded ones. The queue packs them into
-/// entries, small commands before large ones. Membership commands wait separately until they are validated. The
+/// The commands that wait at the leader to be appended, both local and forwarded commands. The queue packs them into
+/// entries, small commands before large commands. Membership commands wait separately until they are validated. The
 /// <see cref="OrderGate"/> keeps the commands of each connection in order. A timer is a field of an entry that makes
 /// the state machine expire what is due, such as leases.
 /// </summary>
@@ -21,16 +21,17 @@ internal sealed class LeaderQueue(
     /// <summary>The size above which a command counts as large.</summary>
     public const int MaxSmallBytes = 64 * 1024;
 
-    // Invariant: Bytes is the size of the commands in all three queues, and LargeBytes that of those in _large.
+    // Invariant: Bytes is the size of the commands in all three queues, and LargeBytes is the size of the commands in
+    // _large.
     private readonly Queue<Item> _small = [];
     private readonly Queue<Item> _large = [];
     private readonly Queue<Item> _membershipCommands = [];
     private readonly List<(NodeId Origin, ulong Sequence)> _refused = [];
     private readonly ByteWriter _header = new(); // The header of an entry or of one command.
 
-    // A membership change that fails validation (a refusal) enters the log as an ordinary command. Until that is
-    // applied, a retry of the change is not recognized as a duplicate, so it must not be validated again, possibly with
-    // another result. These fields track the refusal: first in the queue, then in the log.
+    // A membership change that fails validation (a refusal) enters the log as an ordinary command. Until that command
+    // is applied, a retry of the change is not recognized as a duplicate. The retry must not be validated meanwhile,
+    // because the result could differ. These fields track the refusal: first in the queue, then in the log.
     private bool _isRefusalQueued;
     private LogIndex _refusalIndex;
 
@@ -43,13 +44,15 @@ internal sealed class LeaderQueue(
     /// <summary>The size of the commands that have left the queues and are not committed yet.</summary>
     public long UncommittedBytes => raft.UncommittedBytes;
 
-    /// <summary>True if no command waits, and no refusal is left to send.</summary>
+    /// <summary>
+    /// True if no command waits, and no member remains to be told that its forwarded command was refused.
+    /// </summary>
     public bool IsIdle => _small.Count + _large.Count + _membershipCommands.Count + _refused.Count == 0;
 
-    /// <summary>True while a refused change of members is in the log, but not applied.</summary>
+    /// <summary>True while a refused membership change is in the log, but not applied.</summary>
     public bool IsRefusalInLog => replica.Applied < _refusalIndex;
 
-    /// <summary>True while a refused change of members is queued or in the log, but not applied.</summary>
+    /// <summary>True while a refused membership change is queued or in the log, but not applied.</summary>
     public bool IsRefusalPending => _isRefusalQueued || IsRefusalInLog;
 
     private bool AreWritesPaused =>
@@ -81,8 +84,8 @@ internal sealed class LeaderQueue(
         }
     }
 
-    /// <summary>Queues a forwarded command, unless a copy of it is here already.</summary>
-    /// <returns>False if this replica cannot propose it, or if it would be out of order.</returns>
+    /// <summary>Queues a forwarded command, unless a duplicate is already queued or in the log.</summary>
+    /// <returns>False if this replica cannot propose the command, or if the command would be out of order.</returns>
     public bool TryAddForwarded(in QueuedCommand command, NodeId origin)
     {
         if (raft.Role != Role.Leader || replica.IsHalted || !order.Allows(command)) { return false; }
@@ -97,8 +100,8 @@ internal sealed class LeaderQueue(
     public void Refuse(NodeId origin, ulong sequence) => _refused.Add((origin, sequence));
 
     /// <summary>
-    /// Keeps a command that has timed out at its member from entering the log after later ones. If such a command is
-    /// queued, all commands are returned to their senders, which send the others again.
+    /// Keeps a command that has timed out at its sender from entering the log after later commands. If such a command
+    /// is queued, all queued commands are returned to their senders, which resend the commands that have not timed out.
     /// </summary>
     public void DropExpired(ulong session, ulong sequence)
     {
@@ -141,8 +144,8 @@ internal sealed class LeaderQueue(
         long maxUncommittedBytes = loop.Windows.ShareOf(replica, Bytes + raft.UncommittedBytes);
         bool hasRoom = raft.UncommittedBytes < maxUncommittedBytes;
 
-        // A timer, a refusal and a pause each wait until the small commands are in the log, so in those cases the small
-        // commands ignore the limit.
+        // A timer, a refused membership change and a backup's write pause each wait until the small commands are in the
+        // log, so in those cases the small commands ignore the limit.
         bool mustDrain = clock.WantsEntry || _isRefusalQueued || AreWritesPaused;
         if (!(hasRoom || mustDrain) || !ProposeFrom(_small, mustDrain ? long.MaxValue : maxUncommittedBytes))
         {
@@ -225,7 +228,8 @@ internal sealed class LeaderQueue(
         if (isLarge) { LargeBytes += command.Command.Length; }
     }
 
-    // Returns false if Raft takes no more entries. Each queue may add one entry, so neither starves the other.
+    // Returns false if Raft takes no more entries. A call may append one entry even beyond maxUncommittedBytes, so
+    // neither queue starves the other.
     private bool ProposeFrom(Queue<Item> queue, long maxUncommittedBytes)
     {
         bool isLarge = queue == _large;
@@ -327,8 +331,8 @@ internal sealed class LeaderQueue(
         return destination[bytes.Length..];
     }
 
-    // Origin is the sender of a forwarded command. Request is the owner of a local command's buffer. It cannot be
-    // looked up by session and sequence number, because a command that another member hands over twice replaces its
+    // Origin is the sender of a forwarded command. Request is the owner of a local command's buffer. The request cannot
+    // be looked up by session and sequence number, because a command that another member hands over twice replaces its
     // first request under the same identity.
     private readonly record struct Item(QueuedCommand Command, NodeId Origin, ProposeRequest? Request);
 }

@@ -15,8 +15,9 @@ internal enum CommandLocation
 
 /// <summary>
 /// Enforces the order of each connection's commands at the leader. An ordered command names its predecessor by its
-/// sequence number within the session (one run of the member that admitted both). It enters the log only after that
-/// predecessor, and not once its member has reported it as timed out (expired). See Order.md.
+/// sequence number within the session (one incarnation of the member that admitted both commands). The command enters
+/// the log only after that predecessor, and never after its member has reported it as timed out (expired). See
+/// Order.md.
 /// </summary>
 /// <param name="applied">The commands that were applied.</param>
 internal sealed class OrderGate(AppliedCommands applied)
@@ -57,8 +58,10 @@ internal sealed class OrderGate(AppliedCommands applied)
     /// <summary>Clears all locations: the queues were emptied, and another leader may overwrite the log.</summary>
     public void ClearLocations() => _locations.Clear();
 
-    /// <summary>Records that a member's ordered commands up to a sequence number have timed out there.</summary>
-    /// <returns>True if the number is higher than the one known before.</returns>
+    /// <summary>
+    /// Records that a member's ordered commands up to a sequence number have timed out at that member.
+    /// </summary>
+    /// <returns>True if the sequence number is higher than the number recorded before.</returns>
     public bool ExpireThrough(ulong session, ulong sequence)
     {
         if (sequence == 0 || sequence <= _expiredThrough.GetValueOrDefault(session)) { return false; }

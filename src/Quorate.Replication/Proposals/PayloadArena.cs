@@ -14,12 +14,12 @@ internal sealed class PayloadArena(PayloadPool pool, int chunkBytes)
     private const int FirstChunkBytes = 4096; // On a node with many groups, most logs are small.
     private const int MaxPooledChunks = 5; // Larger payloads are rare, so their memory is not pooled.
 
-    // The full chunks, each with the highest index that may use it. Invariant: those indexes never fall, and a chunk
-    // returns to the pool only when the log has dropped that index.
+    // The full chunks, each with the highest index that may use it. Invariant: those indexes never decrease, and a
+    // chunk returns to the pool only when the log has dropped that index.
     private readonly Queue<(byte[] Chunk, LogIndex Last)> _fullChunks = [];
     private byte[] _chunk = [];
     private byte[]? _pendingLargeChunk; // The chunk of a large payload between Allocate and Commit.
-    private int _usedBytes; // The committed bytes of _chunk. Invariant: it is at most the length of _chunk.
+    private int _usedBytes; // The committed bytes of _chunk. Invariant: this count is at most the length of _chunk.
 
     // The size of the last allocation in _chunk, until it is committed.
     private int _pendingBytes;
@@ -30,7 +30,9 @@ internal sealed class PayloadArena(PayloadPool pool, int chunkBytes)
 
     private int NewChunkBytes => Math.Min(chunkBytes, MaxNewChunkBytes);
 
-    /// <summary>Allocates memory for a payload. Unless <see cref="Commit"/> follows, the next call reuses it.</summary>
+    /// <summary>
+    /// Allocates memory for a payload. Unless <see cref="Commit"/> follows, the next call reuses that memory.
+    /// </summary>
     public Memory<byte> Allocate(int bytes)
     {
         DiscardPending();
@@ -90,7 +92,7 @@ internal sealed class PayloadArena(PayloadPool pool, int chunkBytes)
             return ByteArrays.AllocateUninitialized(bytes);
         }
 
-        // Eight sizes for each power of two waste at most an eighth.
+        // There are eight size classes for each power of two, so rounding up wastes at most an eighth.
         int step = Math.Max(1, (1 << BitOperations.Log2((uint)bytes)) / 8);
         _pendingLargeChunk = pool.Rent((bytes + step - 1) / step * step);
         return _pendingLargeChunk.AsMemory(0, bytes);
@@ -113,7 +115,7 @@ internal sealed class PayloadPool(bool poisonsFreedChunks)
 {
     private const byte Poison = 0xDD; // Fills freed chunks, so that a use after free finds no valid payload.
 
-    private readonly List<byte[]> _chunks = []; // The oldest comes first.
+    private readonly List<byte[]> _chunks = []; // Ordered from oldest to newest.
     private int _staleCount; // The number of chunks that have been in the pool since the last trim.
 
     public int Count => _chunks.Count;
@@ -126,7 +128,8 @@ internal sealed class PayloadPool(bool poisonsFreedChunks)
             if (_chunks[i].Length == bytes) { return Remove(i); }
         }
 
-        // A new chunk replaces spare ones, so the total never exceeds the peak size of the logs.
+        // A new chunk replaces spare chunks of at least the same total size, so the total never exceeds the peak size
+        // of the logs.
         for (int freed = 0; freed < bytes && _chunks.Count > 0;) { freed += Remove(0).Length; }
         return ByteArrays.AllocateUninitialized(bytes);
     }

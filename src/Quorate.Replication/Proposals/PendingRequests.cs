@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 internal sealed class PendingRequests
 {
     // Invariant: all pending requests have numbers in [_first, _next), and _first is pending unless that range is
-    // empty. The other slots are null, and neither bound ever falls.
+    // empty. The other slots are null, and neither bound ever decreases.
     private ProposeRequest?[] _ring = new ProposeRequest?[64];
     private ulong _first = 1;
     private ulong _next = 1;
@@ -20,8 +20,9 @@ internal sealed class PendingRequests
     public long LargeBytes { get; private set; }
 
     /// <summary>
-    /// The sequence number up to which no ordered request (one that must follow the earlier commands of its connection)
-    /// is pending any more. It rises when such a request times out, and the leader must then drop late duplicates.
+    /// The sequence number up to which no ordered request (a request that must follow the earlier commands of its
+    /// connection) is pending any more. The number increases when such a request times out, and the leader must then
+    /// drop late duplicates.
     /// </summary>
     public ulong ExpiredThrough { get; set; }
 
@@ -70,7 +71,9 @@ internal sealed class PendingRequests
     /// <summary>The oldest waiting request, or null. Requests wait in the order of their deadlines.</summary>
     public ProposeRequest? Oldest => _first < _next ? this[_first] : null;
 
-    /// <summary>Calls the action for each pending request, oldest first. It must not add or remove requests.</summary>
+    /// <summary>
+    /// Calls the action for each pending request, oldest first. The action must not add or remove requests.
+    /// </summary>
     public void ForEach(Action<ProposeRequest> action)
     {
         for (ulong i = _first; i < _next; i++)
@@ -79,7 +82,9 @@ internal sealed class PendingRequests
         }
     }
 
-    /// <summary>Recounts all requests; see <see cref="NodeConfig.VerifiesCounters"/>.</summary>
+    /// <summary>
+    /// Checks the size counters against the pending requests; see <see cref="NodeConfig.VerifiesCounters"/>.
+    /// </summary>
     public void Verify()
     {
         (long bytes, long large) = (0, 0);

@@ -10,10 +10,10 @@ namespace Quorate.Replication;
 /// numbers the commands, forwards them to the leader, and sends them again when they may be lost.
 /// </summary>
 /// <remarks>
-/// A command's identity is its session (one run of the node that admitted it) and its sequence number. An adopted
-/// command is one that another member admitted and then handed over, because its replica was removed. It waits here
-/// like the others, but keeps its original identity, so it takes effect once even if it is already in the log. An
-/// ordered command must follow the earlier ones of its connection.
+/// A command's identity is its session (one incarnation of the node that admitted it) and its sequence number. An
+/// adopted command is a command that another member admitted and then handed over, because that member's replica was
+/// removed. It waits here like any other command, but keeps its original identity, so it takes effect once even if it
+/// is already in the log. An ordered command must follow the earlier commands of its connection.
 /// </remarks>
 internal sealed class ProposalQueue
 {
@@ -35,13 +35,15 @@ internal sealed class ProposalQueue
     /// <summary>The size of the commands that wait.</summary>
     public long Bytes => _pending.Bytes;
 
-    /// <summary>The size of the large ones among them.</summary>
+    /// <summary>The size of the large commands that wait.</summary>
     public long LargeBytes => _pending.LargeBytes;
 
     /// <summary>No ordered request up to this sequence number waits any more.</summary>
     public ulong ExpiredThrough => _pending.ExpiredThrough;
 
-    /// <summary>The source of its sequence numbers, which outlives the replica in <see cref="UsedNumbers"/>.</summary>
+    /// <summary>
+    /// The source of this queue's sequence numbers. It outlives the replica in <see cref="UsedNumbers"/>.
+    /// </summary>
     public PendingRequests SequenceSource => _pending;
 
     /// <summary>True if no request waits.</summary>
@@ -57,11 +59,12 @@ internal sealed class ProposalQueue
     /// <summary>Adds an admitted request, and queues it for sending.</summary>
     public void Add(ProposeRequest request)
     {
-        // After a start the applied index may be far behind, and would make the command too old at once.
+        // After a restart the applied index may be far behind. Using it would put the command outside the deduplication
+        // window at once, so the highest known commit index is used.
         request.FirstIndex = request.Identity?.First ?? _raft.MaxSeenCommit;
         request.DeadlineTick = _replica.RequestTick + Config.RequestTicks;
 
-        // The owner of the request may have used it before.
+        // The owner of the request may be reusing the request object.
         (request.WasSent, request.Entry) = (request.Identity is not null, LogIndex.Zero);
         _pending.Add(request);
         if (request.Identity is { } original) { AddAdopted(original, request); }
@@ -86,7 +89,9 @@ internal sealed class ProposalQueue
             Predecessor = request.Order is null ? null : request.Predecessor,
         };
 
-    /// <summary>Forwards about one full entry of commands to the leader. Without a leader they wait.</summary>
+    /// <summary>
+    /// Forwards about one full entry of commands to the leader. If no leader is known, the commands stay queued.
+    /// </summary>
     public void ForwardUnsent()
     {
         NodeId leader = _replica.NodeOf(_raft.Leader);
@@ -135,19 +140,23 @@ internal sealed class ProposalQueue
         request.SentTick = _loop.Now - ResendTicks
             + (Config.Raft.HeartbeatTicks * (1 + (request.Command.Length / CommandAdmission.HugeCommandBytes)));
 
-    /// <summary>Sends a command again that every replica has skipped, if its request waits here.</summary>
+    /// <summary>Resends a command that every replica has skipped, if its request is pending on this node.</summary>
     public void Resend(ulong session, ulong sequence)
     {
         if (Find(session, sequence) is { } request) { _unsent.Add(request); }
     }
 
-    /// <summary>Sends all commands again, because the old leader may have lost them. Each takes effect once.</summary>
+    /// <summary>
+    /// Sends all commands again, because the old leader may have lost them. Each command takes effect only once.
+    /// </summary>
     public void ResendAll() => _pending.ForEach(request =>
     {
         if (request.WasSent) { _unsent.Add(request); }
     });
 
-    /// <summary>Fails the requests that wait now, as their deadlines would. None of them is sent again.</summary>
+    /// <summary>
+    /// Fails all currently pending requests as if their deadlines had passed. None of them is sent again.
+    /// </summary>
     public void FailAll()
     {
         ulong last = 0;
@@ -170,7 +179,9 @@ internal sealed class ProposalQueue
         });
     }
 
-    /// <summary>Removes and returns the request whose command this entry has applied; null if none waits.</summary>
+    /// <summary>
+    /// Removes and returns the request whose command this entry has applied; null if no such request is pending.
+    /// </summary>
     public ProposeRequest? RemoveApplied(ulong session, ulong sequence, LogIndex entry)
     {
         if (FindAndRemove(session, sequence) is not { } request) { return null; }
@@ -179,7 +190,7 @@ internal sealed class ProposalQueue
         return request;
     }
 
-    /// <summary>Reports an unknown outcome to the request of this command, if one waits.</summary>
+    /// <summary>Reports an unknown outcome to the request of this command, if that request is pending.</summary>
     public void CompleteUnknown(ulong session, ulong sequence) =>
         FindAndRemove(session, sequence)?.Complete(RequestOutcome.Unknown, default);
 
@@ -208,7 +219,7 @@ internal sealed class ProposalQueue
         }
     }
 
-    /// <summary>Ends all requests, because the replica closes.</summary>
+    /// <summary>Completes or hands off all requests, because the replica closes.</summary>
     /// <param name="canHandOff">True if the shard still exists, so that other members can adopt the commands.</param>
     public void Close(bool canHandOff)
     {

@@ -4,8 +4,8 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The replies of applied commands. They wait until their effects are published, that is, visible to readers. In the
-/// cluster group (the Raft group that stores the cluster's membership), a reply is then held until the default
-/// keyspace's shard, the first shard, has applied the same membership change (<see cref="Replica.HoldsReplies"/>).
+/// cluster group (the Raft group that stores the cluster's membership), a reply is then held until the first shard (the
+/// default keyspace's shard) has applied the same membership change (<see cref="Replica.HoldsReplies"/>).
 /// </summary>
 internal sealed class ReplyQueue(Replica replica)
 {
@@ -24,7 +24,9 @@ internal sealed class ReplyQueue(Replica replica)
     /// <summary>True if a reply waits for the first shard.</summary>
     public bool HasHeldReplies => _held.Count > 0;
 
-    /// <summary>True if the replies that wait for a publish take much memory.</summary>
+    /// <summary>
+    /// True if the unpublished replies exceed <see cref="MaxRetainedBytes"/> or include a large reply.
+    /// </summary>
     public bool UsesMuchMemory => _bytes.Length > MaxRetainedBytes || _large.Count > 0;
 
     /// <summary>Keeps a copy of a reply until <see cref="Send"/>.</summary>
@@ -40,10 +42,12 @@ internal sealed class ReplyQueue(Replica replica)
         _bytes.Raw(reply);
     }
 
-    /// <summary>Completes the requests, or holds their replies. The effects must be published.</summary>
+    /// <summary>
+    /// Completes the requests, or holds their replies. The effects of their commands must already be published.
+    /// </summary>
     public void Send()
     {
-        // The replies are in log order, so the last one has the highest index.
+        // The replies are in log order, so the last reply has the highest index.
         LogIndex last = _unpublished.Count == 0 ? LogIndex.Zero : _unpublished[^1].Request.Entry;
         Invariant.Holds(
             last <= replica.Applied || replica.Machine.IsUnfinished,
@@ -65,7 +69,9 @@ internal sealed class ReplyQueue(Replica replica)
         }
     }
 
-    /// <summary>Sends the held replies once the first shard has applied the change, or at their deadlines.</summary>
+    /// <summary>
+    /// Sends the held replies once the first shard has applied the membership change, or at their deadlines.
+    /// </summary>
     public void Tick()
     {
         if (_held.Count > 0) { ReleaseHeld(); }

@@ -6,11 +6,11 @@ namespace Quorate.Replication;
 /// The commands that recent entries have applied, so that a retry takes effect only once (Raft thesis, section 6.3).
 /// </summary>
 /// <remarks>
-/// A session is one run of a node, and the window is a fixed number of entries. A command carries the commit index that
-/// its node knew when it admitted the command. If its entry comes more than one window after that index, the command is
-/// refused. Otherwise every entry that could hold the original is still in this table. The result therefore depends
-/// only on the log, although a replica may also remember older commands. A session numbers its commands consecutively,
-/// so the table stores ranges of numbers, usually one per session.
+/// A session is one incarnation of a node, and the window is a fixed number of entries. A command carries the commit
+/// index that its node knew when it admitted the command. If its entry comes more than one window after that index, the
+/// command is refused. Otherwise every entry that could hold an earlier copy of the command is still in this table. The
+/// result therefore depends only on the log, although a replica may also remember older commands. A session numbers its
+/// commands consecutively, so the table stores ranges of numbers, usually one range per session.
 /// </remarks>
 internal sealed class SessionTable
 {
@@ -19,7 +19,7 @@ internal sealed class SessionTable
     private ulong _cachedSession;
     private List<SequenceRange>? _cachedRanges;
 
-    /// <summary>True if the command is among those recorded.</summary>
+    /// <summary>True if the command is recorded in this table.</summary>
     public bool Contains(ulong session, ulong sequence)
     {
         if (RangesOf(session) is not { } ranges) { return false; }

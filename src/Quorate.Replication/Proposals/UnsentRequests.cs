@@ -4,9 +4,9 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The pending requests that must be sent to the leader, for the first time or again. An ordered request has a
-/// predecessor, the previous command of its connection. It is sent after that predecessor, and again whenever the
-/// predecessor is. A request that must wait for its predecessor is parked: it leaves the queue, and returns when the
-/// predecessor is sent or removed.
+/// predecessor, the previous command of its connection. The request is sent after that predecessor, and is resent
+/// whenever the predecessor is resent. A request that must wait for its predecessor is parked: it leaves the queue, and
+/// returns when the predecessor is sent or removed.
 /// </summary>
 /// <param name="pending">All requests that wait for their command to be applied.</param>
 internal sealed class UnsentRequests(PendingRequests pending)
@@ -16,7 +16,9 @@ internal sealed class UnsentRequests(PendingRequests pending)
     /// <summary>The number of queued requests.</summary>
     public int Count => _queue.Count;
 
-    /// <summary>Queues a request that has just got its sequence number, and links it to its predecessor.</summary>
+    /// <summary>
+    /// Queues a request that has just been assigned its sequence number, and links it to its predecessor.
+    /// </summary>
     public void AddNew(ProposeRequest request)
     {
         (request.Predecessor, request.Successor, request.IsParked) = (request.Order?.LastSequence ?? 0, 0, false);
@@ -34,7 +36,10 @@ internal sealed class UnsentRequests(PendingRequests pending)
     }
 
     /// <summary>Dequeues the next request that may be sent now, and marks it as sent.</summary>
-    /// <param name="leaderKeepsOrder">False: an ordered request waits until its predecessor is applied.</param>
+    /// <param name="leaderKeepsOrder">
+    /// True if the leader enforces the order of commands. If false, an ordered request waits until its predecessor is
+    /// applied.
+    /// </param>
     /// <param name="request">The request.</param>
     public bool TryDequeue(bool leaderKeepsOrder, [NotNullWhen(true)] out ProposeRequest? request)
     {
@@ -51,7 +56,7 @@ internal sealed class UnsentRequests(PendingRequests pending)
         return false;
     }
 
-    /// <summary>The request's command was applied, so its successor depends on nothing any more.</summary>
+    /// <summary>Records that the request's command was applied, so its successor no longer has a predecessor.</summary>
     public void OnApplied(ProposeRequest request)
     {
         if (request.Order is not { } order) { return; }
@@ -59,13 +64,16 @@ internal sealed class UnsentRequests(PendingRequests pending)
         pending.Find(request.Successor)?.Predecessor = 0;
     }
 
-    /// <summary>The request is no longer pending, so its successor stops waiting for it.</summary>
+    /// <summary>
+    /// Records that the request is no longer pending, and queues its successor if the successor is parked.
+    /// </summary>
     public void OnRemoved(ProposeRequest request)
     {
         if (pending.Find(request.Successor) is { IsParked: true } successor) { Add(successor); }
     }
 
-    // Returns true if the request may be sent now. It is rejected if its predecessor failed and it was never sent.
+    // Returns true if the request may be sent now. A request that was never sent is rejected if its predecessor has
+    // failed.
     private bool CheckPredecessor(ProposeRequest request, bool leaderKeepsOrder)
     {
         if (PredecessorOf(request) is { } predecessor)

@@ -2,9 +2,9 @@ namespace Quorate.Replication;
 
 /// <summary>Limits the bytes that a leader proposes in each tick while flushes and compactions are behind.</summary>
 /// <remarks>
-/// Write pressure measures that backlog, on a scale from 0 to 1,000. Large commands cause most of it, so they are
-/// throttled first. Small commands continue meanwhile: they neither wait for large ones nor are refused because of
-/// them.
+/// Write pressure measures how far they are behind, on a scale from 0 to 1,000. Large commands cause most of the
+/// pressure, so they are throttled first. Small commands continue meanwhile: they neither wait for large commands nor
+/// are refused because of them.
 /// </remarks>
 internal sealed class WriteThrottle(Replica replica)
 {
@@ -12,7 +12,8 @@ internal sealed class WriteThrottle(Replica replica)
     private const int ThrottlePressure = 500;
     private const int SmallOnlyPressure = 600;
 
-    // Bytes that may still be proposed in this tick. A negative number is a debt that the next ticks pay.
+    // Bytes that may still be proposed in this tick. A negative number is a deficit that is deducted from the budgets
+    // of the next ticks.
     private long _smallBudget = long.MaxValue;
     private long _largeBudget = long.MaxValue;
 
@@ -20,8 +21,8 @@ internal sealed class WriteThrottle(Replica replica)
     public bool IsThrottled => Pressure >= ThrottlePressure;
 
     /// <summary>
-    /// The allowed bytes per second. As the pressure rises, it falls from the configured rate to an eighth of it, which
-    /// still suffices for lease renewals.
+    /// The allowed bytes per second. As the pressure rises, this rate falls from the configured rate to an eighth of
+    /// that rate, which still suffices for lease renewals.
     /// </summary>
     public long ThrottledRate => Math.Max(
         replica.Config.ThrottledBytesPerSecond / 8,
@@ -30,8 +31,8 @@ internal sealed class WriteThrottle(Replica replica)
     private int Pressure => replica.Pressure;
 
     // The number of sorted runs in level 0 falls only when a compaction ends, which can take many seconds. Large
-    // commands therefore continue at the throttled rate, unless the backlog is high too, or one huge command could fill
-    // the rest of level 0.
+    // commands therefore continue at the throttled rate, unless the write pressure is high even without counting those
+    // runs (BacklogPressure), or one huge command could fill the rest of level 0.
     private bool BlocksLargeCommands => Pressure >= SmallOnlyPressure
         && (replica.BacklogPressure >= SmallOnlyPressure
             || replica.Engine.Level0HeadroomBytes <= CommandAdmission.HugeCommandBytes);

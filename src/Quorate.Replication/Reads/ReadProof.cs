@@ -3,9 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The result of a ReadIndex round. A replica that has applied the index has every write that was acknowledged before
-/// the round began. Two readings of this node's own clock therefore bound the staleness of a view, regardless of other
-/// clocks.
+/// The result of a ReadIndex round. A replica that has applied the read index has every write that was acknowledged
+/// before the round began. Two readings of this node's own clock therefore bound the staleness of a view, regardless of
+/// other clocks.
 /// </summary>
 /// <param name="requestedAt">
 /// When the round began, or up to a tick earlier; see <see cref="ShardLoop.Milliseconds"/>.

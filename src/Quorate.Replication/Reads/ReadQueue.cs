@@ -19,15 +19,15 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
     private ReadRound? _spareRound; // An empty round, kept for reuse.
     private int _waitingReads; // Invariant: the number of reads in _sessionReads, _nextRound and _rounds.
 
-    /// <summary>The result of the latest answered round; null before the first. Any thread.</summary>
+    /// <summary>The result of the latest answered round; null until a round is answered. Thread-safe.</summary>
     public ReadProof? LastRound { get; private set; }
 
-    /// <summary>The result of the latest round whose index this replica has applied. Any thread.</summary>
+    /// <summary>The result of the latest round whose index this replica has applied. Thread-safe.</summary>
     public ReadProof? LastServedRound { get; private set; }
 
     /// <summary>
-    /// The context (request id) of the last round. It begins at random in each run of the node, so that a late answer
-    /// to an earlier run is not mistaken for one of this run.
+    /// The context (request id) of the last round. It starts at a random value in each incarnation of the node, so that
+    /// a late response to an earlier incarnation is not mistaken for a response to this incarnation.
     /// </summary>
     public ulong LastContext { get; private set; } = loop.Session;
 
@@ -36,7 +36,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
 
     private List<ReadRequest> NewReads => _nextRound.Requests;
 
-    /// <summary>Continues the contexts of an earlier replica in the same run of the node.</summary>
+    /// <summary>Continues the contexts of an earlier replica in the same incarnation of the node.</summary>
     public void ContinueAfter(ulong context)
     {
         Invariant.Holds(IsIdle, $"{_waitingReads} reads wait for earlier contexts");
@@ -89,7 +89,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
 
         foreach (ulong context in ready.DroppedReads)
         {
-            // Retry after a heartbeat interval: there is no leader, or it cannot answer yet.
+            // Retry after a heartbeat interval: there is no leader, or the leader cannot answer yet.
             if (FindRound(context) is { Index: null } round)
             {
                 round.RequestedTick = loop.Now - ReadRetryTicks + loop.Config.Raft.HeartbeatTicks;
@@ -115,7 +115,7 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         return null;
     }
 
-    /// <summary>Completes the reads whose state is applied.</summary>
+    /// <summary>Completes the reads whose read index or session position this replica has applied.</summary>
     public void Serve()
     {
         if (replica.IsHalted) { return; }
@@ -164,7 +164,9 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         FailExpired(NewReads);
     }
 
-    /// <summary>Merges all unanswered rounds into the next one. A later read index is also valid for them.</summary>
+    /// <summary>
+    /// Merges all unanswered rounds into the next round. A later read index is also valid for their reads.
+    /// </summary>
     public void Retry()
     {
         foreach (ReadRound round in _rounds)
@@ -209,8 +211,8 @@ internal sealed class ReadQueue(ShardLoop loop, Replica replica, RaftCore raft, 
         _waitingReads = 0;
     }
 
-    // Returns false if the read needs ReadIndex: it is no session read, or the local state cannot be compared with the
-    // session's position.
+    // Returns false if the read needs ReadIndex: it is not a session read, or the local state cannot be compared with
+    // the session's position.
     private bool TryQueueSessionRead(ReadRequest request)
     {
         if (request.Level.Kind != ReadKind.Session || replica.IsHalted || replica.IsBlank) { return false; }

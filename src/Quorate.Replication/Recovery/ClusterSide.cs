@@ -12,15 +12,15 @@ namespace Quorate.Replication;
 /// id u64, time varint, peer URLs text.
 /// </remarks>
 /// <param name="Cluster">The cluster.</param>
-/// <param name="Node">The member that reports this.</param>
-/// <param name="Members">The members on its side, including itself.</param>
+/// <param name="Node">The member whose view this record describes.</param>
+/// <param name="Members">The members on that member's side, including the member itself.</param>
 /// <param name="DeclaredLost">The members that this side declared lost.</param>
 internal sealed record ClusterSide(
     ClusterId Cluster, NodeId Node, ImmutableArray<NodeId> Members, ImmutableArray<KnownMember> DeclaredLost)
 {
     private const byte Format = 1;
 
-    /// <summary>Reads what <see cref="Write"/> wrote; null if it is empty or malformed.</summary>
+    /// <summary>Reads what <see cref="Write"/> wrote; null if the input is empty or malformed.</summary>
     public static ClusterSide? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
@@ -61,14 +61,15 @@ internal sealed record ClusterSide(
 
     /// <summary>
     /// True if this member must stop because the other side declared it lost. If each side declared the other lost, the
-    /// side that declared fewer members lost continues, or else the one that recovered first. Both sides compute the
-    /// same result.
+    /// side that declared fewer members lost continues. If the counts are equal, the side that recovered first
+    /// continues. Both sides compute the same result.
     /// </summary>
     public bool YieldsTo(ClusterSide other) => other.Cluster == Cluster && other.HasDeclaredLost(Node)
         && other.RankAgainst(this).CompareTo(RankAgainst(other)) < 0;
 
     // Current member counts are ignored, because a member that joins or leaves could make both sides stop. Only lost
-    // members that are on the other side are compared. The two sides share none of those, so the id breaks every tie.
+    // members that are on the other side are compared. The two sides have no such member in common, so the member id
+    // breaks every tie.
     private (int Losses, long Time, ulong Id) RankAgainst(ClusterSide other) => DeclaredLost
         .Where(lost => other.Members.Contains(lost.Id)).Select(
             lost => (DeclaredLost.Length, lost.DeclaredLostAt, lost.Id.Value))

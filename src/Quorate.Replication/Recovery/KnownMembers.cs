@@ -7,9 +7,11 @@ namespace Quorate.Replication;
 /// <summary>A present or former member of the cluster.</summary>
 /// <param name="Id">The member.</param>
 /// <param name="DeclaredLostAt">
-/// The Unix time in milliseconds at which a forced recovery declared it lost; 0 if none has.
+/// The Unix time in milliseconds at which a forced recovery declared the member lost; 0 if no recovery has done so.
 /// </param>
-/// <param name="PeerUrls">Its last known peer addresses, separated by spaces; empty if they are unknown.</param>
+/// <param name="PeerUrls">
+/// The member's last known peer addresses, separated by spaces; empty if they are unknown.
+/// </param>
 public sealed record KnownMember(NodeId Id, long DeclaredLostAt, string PeerUrls);
 
 /// <summary>

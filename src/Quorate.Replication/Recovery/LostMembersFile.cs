@@ -6,9 +6,9 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The file "given-up", which records the members that a forced recovery from quorum loss declared permanently lost. It
-/// exists only on members that took part in such a recovery, or learned of one.
+/// exists only on members that took part in such a recovery, or learned of it.
 /// </summary>
-/// <param name="Members">The members that this one has declared lost. Each has a line "member ID".</param>
+/// <param name="Members">The members that this member has declared lost. Each is stored in a line "member ID".</param>
 /// <param name="ReportedBy">
 /// The member that reported that this member itself was declared lost, or none. It is stored in a line "by ID".
 /// </param>

@@ -4,9 +4,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// One member's part in a forced recovery from quorum loss. It executes the orders of a <see cref="RecoveryPlan"/>, and
-/// maintains the fence: survivors exchange no regular traffic with the members that the operator declared lost. See
-/// Recovery.md.
+/// Runs one member's share of a forced recovery from quorum loss. It executes the orders of a
+/// <see cref="RecoveryPlan"/>, and maintains the fence: survivors exchange no regular traffic with the members that the
+/// operator declared lost. See Recovery.md.
 /// </summary>
 internal sealed class MemberRecovery(NodeCore node)
 {
@@ -20,7 +20,9 @@ internal sealed class MemberRecovery(NodeCore node)
         set => node.Publish(node.View with { LostMembers = value });
     }
 
-    /// <summary>If the peer was declared lost, notifies it of that, at most once per heartbeat interval.</summary>
+    /// <summary>
+    /// If the peer was declared lost, sends it the list of lost members, at most once per heartbeat interval.
+    /// </summary>
     public void NotifyIfLost(NodeId peer)
     {
         bool isRecent = _notifiedTick.TryGetValue(peer, out long tick) &&
@@ -32,7 +34,7 @@ internal sealed class MemberRecovery(NodeCore node)
 
     /// <summary>
     /// Merges another member's list of lost members. If this member is on the list, it records that and stops.
-    /// Otherwise it fences them too, which is how members that join later learn of the fence.
+    /// Otherwise it fences the listed members too, which is how members that join later learn of the fence.
     /// </summary>
     /// <param name="reporter">The member that sent the list. The list is ignored if that member is fenced.</param>
     /// <param name="members">The lost members.</param>
@@ -52,8 +54,8 @@ internal sealed class MemberRecovery(NodeCore node)
     /// Records that this member was declared lost, notifies the other members that must stop, and begins to stop.
     /// </summary>
     /// <param name="reporter">
-    /// A member of the part of the cluster that continues. This member may have declared it lost in a separate
-    /// recovery.
+    /// A member of the part of the cluster that continues. This member may have declared the reporter lost in a
+    /// separate recovery.
     /// </param>
     /// <param name="members">The members that must stop.</param>
     public void StopAsLost(NodeId reporter, ImmutableArray<NodeId> members)
@@ -62,7 +64,7 @@ internal sealed class MemberRecovery(NodeCore node)
         LostRecord = LostRecord with { ReportedBy = reporter };
         _ = TryWrite(LostRecord);
 
-        // The survivors may not reach the other lost members.
+        // The survivors may be unable to reach the other lost members, so this member notifies them.
         foreach (NodeId other in members.Where(other => other != node.Config.Node && other != reporter))
         {
             node.Peers.SendDeclaredLost(other, members);

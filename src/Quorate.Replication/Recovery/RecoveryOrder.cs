@@ -26,8 +26,8 @@ public sealed record RecoveryOrder(NodeId Member)
     internal ulong QuiescentStateHash { get; init; }
 
     /// <summary>
-    /// The surviving members, which it asks about transaction steps before it seals. Empty unless the standby region
-    /// distributes shards among its members.
+    /// The surviving members. Before this member seals its replicas, it asks the survivors which steps of cross-shard
+    /// transactions they have applied. Empty unless the standby region distributes shards among its members.
     /// </summary>
     internal ImmutableArray<NodeId> Survivors { get; init; } = [];
 

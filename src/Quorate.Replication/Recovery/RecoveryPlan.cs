@@ -9,7 +9,9 @@ namespace Quorate.Replication;
 /// </param>
 public sealed record RecoveryRequest(ImmutableArray<NodeId> DeclaredLost)
 {
-    /// <summary>Whether a shard without a surviving replica starts empty. Default: false, it stays lost.</summary>
+    /// <summary>
+    /// Whether a shard without a surviving replica starts empty. Default: false, so the shard stays lost.
+    /// </summary>
     public bool StartsEmpty { get; init; }
 
     /// <summary>
@@ -35,19 +37,23 @@ public sealed record ShardRecovery(ShardId Shard, string Keyspace)
     /// </summary>
     public int Voters { get; init; }
 
-    /// <summary>The number of those that survive with their data.</summary>
+    /// <summary>The number of the shard's voters that survive with their data.</summary>
     public int SurvivingVoters { get; init; }
 
     /// <summary>The last index of the most up-to-date replica. Its whole log is kept, except in a takeover.</summary>
     public LogIndex LastIndex { get; init; }
 
-    /// <summary>The commit index of that replica.</summary>
+    /// <summary>The commit index of the most up-to-date replica.</summary>
     public LogIndex Commit { get; init; }
 
-    /// <summary>The timestamp of that replica's newest write; 0 if it has none. Later writes may be lost.</summary>
+    /// <summary>
+    /// The timestamp of the most up-to-date replica's newest write; 0 if it has no writes. Later writes may be lost.
+    /// </summary>
     public long LastWriteUnixMilliseconds { get; init; }
 
-    /// <summary>The revision that the replica has applied; 0 if the keyspace has no revisions.</summary>
+    /// <summary>
+    /// The revision that the most up-to-date replica has applied; 0 if the keyspace has no revisions.
+    /// </summary>
     public long Revision { get; init; }
 
     /// <summary>True if the lost voters were a quorum, and so may have acknowledged writes by themselves.</summary>
@@ -86,8 +92,8 @@ public sealed record RecoveryPlan
     public bool KeepsTransactions { get; init; }
 
     /// <summary>
-    /// Why a takeover could lose a shard or break transaction atomicity; null if it cannot. It is set only if the
-    /// standby members hold different shards.
+    /// Why a takeover could lose a shard or break transaction atomicity; null if there is no such risk. This property
+    /// is set only if the standby members hold different shards.
     /// </summary>
     public string? TakeoverRisk { get; init; }
 
@@ -102,18 +108,23 @@ public sealed record RecoveryPlan
     /// </summary>
     public ImmutableArray<NodeId> StillReachable { get; init; } = [];
 
-    /// <summary>What the recovery waits for; null if it is done or has not been confirmed.</summary>
+    /// <summary>What the recovery waits for; null if the recovery is done or has not been confirmed.</summary>
     public string? WaitingFor { get; init; }
 
-    /// <summary>The next steps, at most one order for each survivor. A plan without a request has none.</summary>
+    /// <summary>
+    /// The next steps, at most one order for each survivor. A plan that was made without a
+    /// <see cref="RecoveryRequest"/> has no orders.
+    /// </summary>
     public ImmutableArray<RecoveryOrder> Orders { get; init; } = [];
 
     /// <summary>True if nothing is left to do.</summary>
     public bool IsDone { get; init; }
 
     /// <summary>Makes a plan.</summary>
-    /// <param name="reports">One report of every member that answers.</param>
-    /// <param name="request">What the operator has confirmed; null for the plan that is shown before that.</param>
+    /// <param name="reports">One recovery report from each member that responds.</param>
+    /// <param name="request">
+    /// What the operator has confirmed; null for the preview that is shown before the confirmation.
+    /// </param>
     public static RecoveryPlan Make(IReadOnlyCollection<RecoveryReport> reports, RecoveryRequest? request = null)
     {
         ArgumentNullException.ThrowIfNull(reports);
