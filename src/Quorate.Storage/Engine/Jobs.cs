@@ -12,17 +12,18 @@ internal sealed record EngineContext(IFileSystem Files, string Directory, Engine
     public TableFile OpenTable(TableInfo info, ValueFiles values) =>
         TableFile.Open(Files, Directory, info, Cache, values, Keys.HasCacheReserve);
 
-    // True if large values may go to value files. Their tables keep a pointer and the value's first bytes (its head).
-    // It is false while a cluster member may run a release that cannot read such tables.
+    // True if large values may be stored in value files. The table then keeps a pointer to the value and the value's
+    // first bytes (its head). False while any cluster member may run a release that cannot read such tables.
     public bool SeparatesLargeValues { get; init; }
 
-    // The hashes of key ranges from the last backup, which let the next one skip unchanged ranges.
+    // The hashes of key ranges from the last backup, which let the next backup skip unchanged ranges.
     public RangeNotes Notes { get; } = new();
 
     // Maps recent Raft log indexes to the engine's sequence numbers.
     public PublishHistory Publishes { get; } = new();
 
-    // True if value files store a hash of each value. That format needs the same feature level.
+    // True if value files store a hash of each value. That format requires the same feature level as
+    // SeparatesLargeValues.
     public bool HashesValues => SeparatesLargeValues && Options.HashesValues;
 
     // Returns the length of the head to keep in the table, or null if the value is not separated as a large value.
@@ -37,7 +38,7 @@ internal sealed record EngineContext(IFileSystem Files, string Directory, Engine
 internal sealed record TableChange(
     IReadOnlyList<TableFile> Removed, IReadOnlyList<(int Level, TableFile Table)> Added, LogPosition? Position = null)
 {
-    // Releases the initial reference of each new table. The set of tables holds its own.
+    // Releases the initial reference to each newly written table. The TableSet holds its own reference.
     public void ReleaseAdded()
     {
         foreach ((int _, TableFile table) in Added)
@@ -48,8 +49,8 @@ internal sealed record TableChange(
 }
 
 /// <summary>
-/// Writes a memtable to a file in level 0. It writes only the newest version of each key, because a view that needs an
-/// older one holds the memtable.
+/// Writes a memtable to a file in level 0. The job writes only the newest version of each key, because a read view that
+/// needs an older version keeps the memtable alive.
 /// </summary>
 internal sealed class FlushJob : EngineJob
 {
@@ -101,8 +102,11 @@ internal sealed class FlushJob : EngineJob
 /// <summary>Merges the inputs of a compaction into new files of its target level.</summary>
 internal sealed class CompactJob : EngineJob
 {
-    private const int MinSizeDivisor = 16; // An output ends at a gap (see IsAfterGap) once it has 1/16 of FileBytes.
-    private const int MaxSpannedFiles = 4; // A gap spans more than this many files of the level below.
+    // An output file ends at a gap (see IsAfterGap) if it has reached 1/16 of FileBytes.
+    private const int MinSizeDivisor = 16;
+
+    // A gap between two keys spans more than this many files of the level below the target level.
+    private const int MaxSpannedFiles = 4;
 
     private readonly EngineContext _context;
     private readonly TableSet _tables;
@@ -110,7 +114,9 @@ internal sealed class CompactJob : EngineJob
     private readonly ByteWriter _prefix = new(); // The previous key's filter prefix.
     private bool _hasPrefix;
     private bool _inputsCoverPrefix;
-    private int _grandparentIndex; // The first file of the level below that ends after the previous key.
+
+    // The first file of the level below the target level that ends after the previous key.
+    private int _grandparentIndex;
 
     public CompactJob(EngineContext context, TableSet tables, Compaction compaction, ICompactionFilter? filter, ulong firstNumber, int reservedNumbers)
     {
@@ -171,9 +177,9 @@ internal sealed class CompactJob : EngineJob
 
     internal override void ReleaseInputs() => _tables.Release();
 
-    // True if many grandparents (files of the level below the target) lie between the previous key and this one, as
-    // between the two ends of a queue. An output with both keys would later have to be compacted with all of those
-    // files.
+    // True if there is a gap: many grandparents (files of the level below the target level) lie between the previous
+    // key and this key, as they do between the head and the tail of a queue. An output file that contained both keys
+    // would later have to be compacted with all of those files.
     private bool IsAfterGap(ReadOnlySpan<byte> key, ImmutableArray<TableFile> grandparents)
     {
         if (_grandparentIndex == grandparents.Length || key.SequenceCompareTo(grandparents[_grandparentIndex].Info.End) < 0)
@@ -204,8 +210,8 @@ internal sealed class CompactJob : EngineJob
 }
 
 /// <summary>
-/// Makes a change of tables durable, and builds the resulting <see cref="TableSet"/>, which is slow if there are many
-/// files or deleted ranges.
+/// Writes a <see cref="TableChange"/> to the manifest, and builds the resulting <see cref="TableSet"/>. Building the
+/// set is slow if there are many files or deleted ranges.
 /// </summary>
 internal sealed class ManifestJob : EngineJob
 {
@@ -297,7 +303,8 @@ internal sealed class CleanupJob(EngineContext context, IReadOnlyList<EngineFile
     {
     }
 
-    // The file may not exist: a failed job may not have used a number, and a failed CleanupJob starts over.
+    // The file may not exist: a failed job may not have used all of its reserved file numbers, and a failed CleanupJob
+    // is retried from the beginning.
     private void Delete(string name)
     {
         string path = EngineFiles.PathOf(context.Directory, name);

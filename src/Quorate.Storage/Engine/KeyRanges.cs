@@ -42,7 +42,7 @@ internal sealed class KeyRanges
         return MergeInPlace(sorted);
     }
 
-    // Returns the smallest single range that covers these ranges and the given one.
+    // Returns the smallest single range that covers both these ranges and the given range.
     public KeyRanges BoundingRangeWith(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         bool extendsLower = IsEmpty || lower.SequenceCompareTo(_ranges[0].Lower) < 0;
@@ -57,7 +57,7 @@ internal sealed class KeyRanges
         return index < _ranges.Length && _ranges[index].Lower.AsSpan().SequenceCompareTo(key) <= 0 ? index : -1;
     }
 
-    // The same, but faster for keys in order, because the caller keeps a hint between calls.
+    // Like Find(key), but faster for keys that arrive in order, because the caller keeps a hint between calls.
     public int Find(ReadOnlySpan<byte> key, ref int hint)
     {
         bool isHintValid = (hint == 0 || _ranges[hint - 1].Upper.AsSpan().SequenceCompareTo(key) <= 0) && (hint == _ranges.Length || key.SequenceCompareTo(_ranges[hint].Upper) < 0);
@@ -81,7 +81,7 @@ internal sealed class KeyRanges
         return index < _ranges.Length && Compaction.StartsAtOrBefore(_ranges[index].Lower, prefix);
     }
 
-    // True if a range overlaps the given one. An empty upper bound means no bound.
+    // True if any of these ranges overlaps the given range. An empty upper bound means no bound.
     public bool Overlaps(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         int index = IsEmpty ? 0 : FirstEndingAfter(lower);
@@ -115,7 +115,7 @@ internal sealed class KeyRanges
         }
     }
 
-    // Returns null unless the ranges are non-empty, sorted and disjoint.
+    // Returns null unless the ranges are non-empty and sorted, and neither overlap nor touch.
     public static KeyRanges? TryRead(ref ByteReader reader)
     {
         var ranges = new KeyRange[reader.Count(reader.Remaining / 2)];

@@ -1,6 +1,7 @@
-// The engine's readers run on any thread. This file holds the uses of System.Threading that they need. They only
-// protect shared data and start no threads, so the engine is deterministic when one thread drives it.
-#pragma warning disable RS0030 // Reference counts, one short lock and the publication of memtable nodes to readers.
+// The engine's readers run on any thread. This file contains the System.Threading primitives that the readers need. The
+// primitives only protect shared data and start no threads, so the engine is deterministic when a single thread drives
+// it.
+#pragma warning disable RS0030 // Reference counts, short-lived locks and publication of memtable nodes to readers.
 namespace Quorate.Storage.Engine;
 
 /// <summary>A thread-safe reference count that starts at one. The last release frees the object.</summary>
@@ -21,7 +22,7 @@ internal abstract class RefCounted
         if (count == 0) { Free(); }
     }
 
-    // The caller must ensure that no other thread can acquire a reference meanwhile.
+    // The caller must ensure that no other thread can acquire a reference while the caller relies on the result.
     public bool HasRefCount(int expected) => Volatile.Read(ref _references) == expected;
 
     // Runs on the thread that released the last reference.
@@ -35,7 +36,7 @@ internal abstract class RefCounted
     }
 }
 
-/// <summary>A lock held for the length of a using block.</summary>
+/// <summary>A lock that is held for the duration of a using block.</summary>
 internal readonly ref struct LockScope : IDisposable
 {
     private readonly object _gate;

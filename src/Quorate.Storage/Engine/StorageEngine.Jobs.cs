@@ -3,11 +3,11 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-// Flushes, compactions and cleanup: this part hands out jobs, and installs their results through manifest edits.
-// Garbage collection (GC) has two more jobs: a SampleJob estimates the garbage in the tables, and a PurgeJob rewrites
-// one table without it. Value files are blob files. The owner is the thread that applies Raft entries; it publishes its
-// writes to make them visible to readers. A spill is a flush in the middle of a long command, whose writes are not
-// published yet (see Suspend).
+// Flushes, compactions and cleanup: this file creates the background jobs, and installs their results through manifest
+// edits. Garbage collection (GC) has two more jobs: a SampleJob estimates the garbage in the tables, and a PurgeJob
+// rewrites one table without its garbage. Value files are blob files. The owner is the thread that applies Raft
+// entries; it publishes its writes to make them visible to readers. A spill is a flush in the middle of a long command,
+// whose writes are not published yet (see Suspend).
 public sealed partial class StorageEngine
 {
     private readonly ManifestWriter _manifest;
@@ -19,28 +19,39 @@ public sealed partial class StorageEngine
     private readonly List<ulong> _orphanNumbers = [];       // The numbers of files that failed jobs may have created.
     private readonly GarbageScheduler _reclaimer;
 
-    // Waiting memtables that were sealed in the middle of a command, with unpublished writes.
+    // The immutable memtables that were rotated in the middle of a command, and so contain unpublished writes.
     private readonly List<MemTable> _spilled = [];
     private TableSet _tables;
-    private TableSet? _manifestTables; // The tables that the manifest lists, while a spill keeps it from being updated.
-    private TableSet? _tablesWithoutWork; // The last set of tables that needed no size-triggered compaction.
-    private ulong _nextFile;    // Exceeds the number of every file and reservation. It never decreases.
 
-    // The file numbers from _level0Next up to _level0End are reserved just below that of the running flush. Outputs in
-    // level 0 take them, because that level is ordered by number and their data is older than the flush's.
+    // The tables that the manifest lists, kept while a spill prevents updates of the manifest; otherwise null.
+    private TableSet? _manifestTables;
+    private TableSet? _tablesWithoutWork; // The last set of tables that needed no size-triggered compaction.
+    private ulong _nextFile; // Greater than every used or reserved file number. It never decreases.
+
+    // The file numbers from _level0Next up to _level0End are reserved just below the file number of the running flush.
+    // Compactions and purges use them for outputs in level 0, because that level is ordered by file number, and the
+    // data of those outputs is older than the data of the flush.
     private ulong _level0Next;
     private ulong _level0End;
     private bool _flushRequested; // The next publish starts a flush.
     private bool _compactAllRequested;
     private LogIndex? _fullCompactAfter; // A requested full compaction starts once Flushed reaches this index.
-    // The level that it is compacting; LevelCount if none is running.
+    // The level that the running full compaction is compacting; LevelCount if no full compaction is running.
     private int _fullCompactLevel = TableSet.LevelCount;
-    private ulong _fullCompactLimit; // That level's files with lower numbers remain to be compacted.
-    private ulong _fullCompactStart;  // The same limit for the lowest level in use: _nextFile when it started.
-    private long _obsoleteBytes; // The size of the retired files that are not deleted yet. Never negative.
+
+    // The files of _fullCompactLevel with lower numbers than this limit remain to be compacted.
+    private ulong _fullCompactLimit;
+
+    // Replaces _fullCompactLimit for the lowest level in use. It is the value of _nextFile at the start of the full
+    // compaction.
+    private ulong _fullCompactStart;
+    private long _obsoleteBytes; // The size of the obsolete files that are not deleted yet. Never negative.
     private long _writtenBytes; // This plus ActiveBytes is the amount written since the last CheckForGarbage.
-    private bool _isFlushing;    // Set from the start of the job until its edit is installed, like _isCompacting.
-    private bool _isCompacting;  // At most one change that removes tables is in progress.
+
+    // Set from the start of a flush until its manifest edit is installed. _isCompacting is set in the same way.
+    private bool _isFlushing;
+    // True while a change that removes tables is in progress. At most one such change runs at a time.
+    private bool _isCompacting;
     private bool _wasPurgeLast; // The last rewrite that was started was a purge, not a compaction.
     private bool _isWritingManifest;     // A ManifestJob is running. Only its completion changes _tables.
     private bool _hasEditFailed;
@@ -65,8 +76,8 @@ public sealed partial class StorageEngine
 
     /// <summary>
     /// Requests a flush of everything published, followed by an incremental full compaction that drops all garbage.
-    /// Size-triggered compactions take priority, and only a few files need free space at a time. Another request
-    /// restarts it.
+    /// Size-triggered compactions take priority, and the full compaction needs free space for only a few files at a
+    /// time. A second request restarts the full compaction.
     /// </summary>
     /// <param name="erasure">Which unreferenced values must also be erased from the value files.</param>
     public void RequestFullCompaction(ValueErasure erasure = ValueErasure.None)
@@ -77,11 +88,15 @@ public sealed partial class StorageEngine
     }
 
     /// <summary>
-    /// Starts to reclaim the space of deleted and overwritten rows, if there may be enough. The owner calls it every
-    /// few seconds and then asks for jobs.
+    /// Starts to reclaim the space of deleted and overwritten rows, if there may be enough garbage to justify the work.
+    /// The thread that owns the engine calls this method periodically, and then calls <see cref="NextJob"/>.
     /// </summary>
-    /// <param name="filterDropsMore">True if the compaction filter drops more than it did at the last call.</param>
-    /// <param name="isShortOfSpace">True if the disk is nearly full: less garbage is worth a rewrite then.</param>
+    /// <param name="filterDropsMore">
+    /// True if the compaction filter now drops more records than it did at the last call.
+    /// </param>
+    /// <param name="isShortOfSpace">
+    /// True if the disk is nearly full, which lowers the amount of garbage that justifies a rewrite.
+    /// </param>
     public void CheckForGarbage(bool filterDropsMore, bool isShortOfSpace)
     {
         if (_isDisposed) { return; }
@@ -103,28 +118,29 @@ public sealed partial class StorageEngine
     public long FlushedBytes { get; private set; }
 
     /// <summary>
-    /// Bytes that compactions and purges have written since the engine was opened. Divided by
-    /// <see cref="FlushedBytes"/>, it is the write amplification minus one.
+    /// The bytes that compactions and purges have written since the engine was opened. This value divided by
+    /// <see cref="FlushedBytes"/> is the write amplification minus one.
     /// </summary>
     public long CompactedBytes { get; private set; }
 
     /// <summary>Records in files and in memory, deletions included.</summary>
     public long Records => _tables.Records + _active.Count + _immutables.Sum(static entry => (long)entry.Table.Count);
 
-    // True if GC has priority over compactions. It has none during a spill: GC pauses while unpublished writes are
-    // flushed, and the command may be waiting for a compaction.
+    // True if GC has priority over compactions. GC never has priority during a spill, because GC pauses while
+    // unpublished writes are flushed, and the spilling command may be waiting for a compaction.
     private bool GcHasPriority => !IsSpilling && _reclaimer.IsPassActive && _reclaimer.HasPriority(Pressure);
 
-    // True if value-file GC runs before the next compaction. Under a load that always has a compaction due, the two
-    // alternate, so that the garbage stays bounded.
+    // True if value-file GC runs before the next compaction. Under a load at which a compaction is always due,
+    // value-file GC and compactions alternate, so that the garbage stays bounded.
     private bool ValueGcHasPriority =>
         !IsSpilling && (!_wasPurgeLast || _tables.Level0Runs < _context.Options.Level0Files);
 
-    // A job keeps the cluster's feature level, and thus the file formats, with which it started.
+    // A job captures the cluster's feature level when the job is created, so its file formats do not change while it
+    // runs.
     private EngineContext JobContext =>
         _context with { SeparatesLargeValues = Level >= FeatureLevel.SeparatedLargeValues };
 
-    /// <summary>Returns the next job, or null. All jobs that it has returned may run concurrently.</summary>
+    /// <summary>Returns the next job, or null. All returned jobs may run concurrently.</summary>
     /// <exception cref="CorruptFileException">A file that a compaction filter reads is damaged.</exception>
     /// <exception cref="DiskException">A file that a compaction filter reads could not be read.</exception>
     public EngineJob? NextJob()
@@ -139,16 +155,17 @@ public sealed partial class StorageEngine
         return job ?? NextCleanup();
     }
 
-    /// <summary>As <see cref="NextJob"/>, but it returns only flushes and manifest edits.</summary>
+    /// <summary>Like <see cref="NextJob"/>, but returns only flush jobs and manifest jobs.</summary>
     public EngineJob? NextFlushJob() => _isDisposed ? null : NextFlush() ?? (EngineJob?)NextManifest();
 
-    /// <summary>As <see cref="NextFlushJob"/>, but it also deletes unused files.</summary>
+    /// <summary>Like <see cref="NextFlushJob"/>, but also returns jobs that delete unused files.</summary>
     public EngineJob? NextFlushOrCleanupJob() => _isDisposed ? null : NextFlushJob() ?? NextCleanup();
 
     /// <summary>Installs the result of a finished job. Call <see cref="NextJob"/> afterwards.</summary>
     /// <param name="job">The job.</param>
     /// <param name="failed">
-    /// True if Run threw. The output is dropped and the work is offered again at once, so the caller should back off.
+    /// True if the job's Run method threw an exception. The job's output is discarded, and <see cref="NextJob"/> may
+    /// return the same work again immediately, so the caller should back off.
     /// </param>
     public void Complete(EngineJob job, bool failed)
     {
@@ -171,12 +188,17 @@ public sealed partial class StorageEngine
     /// <summary>
     /// Excludes a corrupt value file from garbage collection, so that later jobs do not fail on it again.
     /// </summary>
-    /// <returns>False if that does not help, because the file is a table or was already excluded.</returns>
+    /// <returns>
+    /// False if nothing was excluded, because the file is not a live value file or was already excluded.
+    /// </returns>
     public bool TryExcludeCorruptFile(CorruptFileException damage) =>
         _tables.Values.Files.FirstOrDefault(file => file.Path == damage.FilePath) is { } damaged
         && _reclaimer.ExcludeCorruptFile(damaged.Number);
 
-    /// <summary>Pins the files of the flushed state. The log still has the entries after its position.</summary>
+    /// <summary>
+    /// Pins the files of the flushed state as a checkpoint. The Raft log still has the entries after the checkpoint's
+    /// position.
+    /// </summary>
     public EngineCheckpoint OpenCheckpoint() =>
         new Checkpoint(_context, _manifestTables ?? _tables, _nextFile, Flushed);
 
@@ -218,7 +240,7 @@ public sealed partial class StorageEngine
             return new FlushJob(JobContext, table, position, _nextFile++);
         }
 
-        // The entries wrote nothing, so only the position advances.
+        // The applied log entries wrote nothing, so only the flushed position advances.
         Probes.EmptyFlush.Hit();
         _pendingChanges.Add(new TableChange([], [], position));
         return null;
@@ -287,9 +309,9 @@ public sealed partial class StorageEngine
         return job;
     }
 
-    // The bottom level determines the sizes of the others, but it can be empty: an older build filled the levels from
-    // the top, and a compaction may drop all its records. This moves all levels except level 0 down, without rewriting
-    // them, until the bottom has files.
+    // The size of the bottom level determines the target sizes of the other levels, but the bottom level can be empty:
+    // older releases filled the levels from the top, and a compaction may drop all records of the bottom level. This
+    // method moves all levels except level 0 down, without rewriting any file, until the bottom level has files.
     private bool MoveLevelsDown()
     {
         int distance = 0;
@@ -301,7 +323,7 @@ public sealed partial class StorageEngine
         return true;
     }
 
-    // Newer range tombstones cover these files entirely, so they can be removed without being read.
+    // Removes the files that newer range tombstones cover entirely. Such files do not have to be read.
     private bool DropRangeDeletedFiles()
     {
         if (_tables.Hidden.IsEmpty) { return false; }
@@ -310,8 +332,8 @@ public sealed partial class StorageEngine
         return true;
     }
 
-    // Returns the next step of a full compaction. It goes level by level, because all garbage can be dropped only where
-    // all versions of a key meet.
+    // Returns the next step of a full compaction. A full compaction proceeds level by level, because all garbage of a
+    // key can be dropped only by a compaction that includes all versions of the key.
     private Compaction? NextFullCompactionStep()
     {
         for (; _fullCompactLevel < TableSet.LevelCount; _fullCompactLevel++, _fullCompactLimit = _nextFile)
@@ -347,8 +369,8 @@ public sealed partial class StorageEngine
         if (_isCompacting || (!_reclaimer.IsPassActive && _tables.Values.DeadBytes == 0)) { return null; }
         using (LockScope.Enter(_gate))
         {
-            // Delete obsolete files first, because the purge may need their space. Value-file GC waits for that only if
-            // space is low; otherwise compactions would starve it.
+            // Delete obsolete files first, because the purge may need their space. Value-file GC waits for the deletion
+            // only if space is low, because otherwise a steady stream of compactions would starve value-file GC.
             bool mayWait = !onlyValues || _reclaimer.NeedsSpace;
             if (mayWait && (_isCleaning || _obsoleteFiles.Count + _orphanNumbers.Count > 0)) { return null; }
         }
@@ -374,8 +396,8 @@ public sealed partial class StorageEngine
         if (_isWritingManifest || _pendingChanges.Count == 0) { return null; }
         _isWritingManifest = true;
 
-        // A failed edit may be on disk already. During a spill it is therefore retried alone: combined with a spilled
-        // flush, it would be applied in memory only.
+        // A failed edit may already be on disk. During a spill, the failed edit is therefore retried without other
+        // changes: if it were combined with a spilled flush, it would be applied in memory only.
         List<TableChange> batch = _pendingChanges[..(_hasEditFailed && _spilled.Count > 0 ? 1 : _pendingChanges.Count)];
         var change = new TableChange(
             [.. batch.SelectMany(change => change.Removed)], [.. batch.SelectMany(change => change.Added)],
@@ -507,7 +529,7 @@ public sealed partial class StorageEngine
         flushed?.Release();
     }
 
-    // Pins the tables that the manifest lists while edits are applied in memory only, because recovery needs them.
+    // While edits are applied in memory only, pins the tables that the manifest lists, because recovery needs them.
     private void PinManifestTables(bool isManifestCurrent)
     {
         if (isManifestCurrent)
@@ -536,7 +558,7 @@ public sealed partial class StorageEngine
         _orphanNumbers.AddRange(job.OrphanNumbers);
     }
 
-    // The file has left the current set of tables.
+    // Marks a file as obsolete after it has been removed from the current set of tables.
     private void RetireFile(EngineFile file)
     {
         _obsoleteBytes += file.Length;
@@ -555,6 +577,6 @@ public sealed partial class StorageEngine
             }
         }
 
-        file.Close(); // The next Open deletes it.
+        file.Close(); // The next StorageEngine.Open deletes the file.
     }
 }

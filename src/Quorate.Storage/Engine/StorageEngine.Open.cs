@@ -2,15 +2,16 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-// Opening an engine: a new one, one from its own files, or one from another replica's checkpoint.
+// Opens an engine: creates a new engine, recovers an engine from its own files, or installs another replica's
+// checkpoint.
 public sealed partial class StorageEngine
 {
     /// <summary>Opens or creates the engine in a directory. Deletes files that are not in its manifest.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="directory">The directory, which the engine uses exclusively while it is open.</param>
-    /// <param name="options">Valid options. They may differ from those with which the files were written.</param>
+    /// <param name="options">Valid options. They may differ from the options with which the files were written.</param>
     /// <param name="keys">The state machine's description of its keys.</param>
-    /// <param name="cache">The node's shared block cache, or null for a small private one.</param>
+    /// <param name="cache">The node's shared block cache, or null to use a small private cache.</param>
     /// <exception cref="CorruptFileException">
     /// The manifest or one of its files is damaged or missing. Nothing was changed.
     /// </exception>
@@ -32,9 +33,9 @@ public sealed partial class StorageEngine
             TableSet tables = OpenTables(context, state, opened, values);
             tables.AnalyzeForCompaction(options);
 
-            // Without a seal (the marker written after its fsync), the last edit may exist only in the page cache:
-            // after a failed fsync Linux still returns its bytes, and no later fsync writes them (Rebello et al., ATC
-            // 2020).
+            // Without a seal (the marker that is written after an edit's fsync), the last edit may exist only in the
+            // page cache: after a failed fsync, Linux still returns the edit's bytes, and no later fsync writes them
+            // (Rebello et al., ATC 2020). An unsealed manifest is therefore rewritten.
             if (content is { IsSealed: true }) { manifest.Resume(content); }
             else
             {
@@ -43,7 +44,8 @@ public sealed partial class StorageEngine
                 try { manifest.Append(snapshot, () => snapshot); }
                 catch (DiskException full) when (full.Fault == DiskFault.Full && content is not null)
                 {
-                    // The next edit replaces the manifest. Until then, the one on disk must describe the same state.
+                    // The next edit rewrites the manifest. Until then, the manifest on disk must describe the state
+                    // that was just read.
                     if (!IsManifestDurable(files, directory, content)) { throw; }
                 }
             }
@@ -60,9 +62,10 @@ public sealed partial class StorageEngine
     }
 
     /// <summary>
-    /// Returns the position at which the engine would open, and changes nothing. <see cref="Open"/> deletes the files
-    /// that the manifest does not list, and a manifest that lost its tail lists too few. A caller that knows how far
-    /// the engine must have flushed should therefore check this first.
+    /// Returns the log position at which the engine would open, and changes nothing. <see cref="Open"/> deletes the
+    /// files that the manifest does not list, and a manifest that has lost its tail lists too few files. A caller that
+    /// knows how far the engine must have flushed should therefore check this position before it calls
+    /// <see cref="Open"/>.
     /// </summary>
     /// <exception cref="CorruptFileException">The manifest is damaged or missing.</exception>
     /// <exception cref="DiskException">An I/O operation failed.</exception>
@@ -98,8 +101,9 @@ public sealed partial class StorageEngine
         ManifestWriter.WriteInitial(files, directory, content.Generation, content.State.ToEdit());
     }
 
-    // After a rewrite of the manifest failed on a full disk, returns true if the manifest on disk has the state that
-    // was read. That also holds for a later generation: the rewrite then failed only in writing the seal.
+    // Called after a rewrite of the manifest failed on a full disk. Returns true if the manifest on disk has the state
+    // that was read. A manifest with a later generation also has that state, because the rewrite then failed only after
+    // the new manifest had been renamed into place.
     private static bool IsManifestDurable(IFileSystem files, string directory, ManifestContent expected)
     {
         string path = EngineFiles.PathOf(directory, EngineFiles.Manifest);
@@ -109,13 +113,13 @@ public sealed partial class StorageEngine
         return durable.Generation > expected.Generation || durable.End == expected.End;
     }
 
-    // Null for an engine that does not exist yet.
+    // Returns null if the engine does not exist yet.
     private static ManifestContent? ReadManifest(IFileSystem files, string directory, IReadOnlyList<string> names)
     {
         string path = EngineFiles.PathOf(directory, EngineFiles.Manifest);
         if (names.Contains(EngineFiles.Manifest)) { return ManifestContent.Read(files, path); }
 
-        // An engine writes its manifest before its first file.
+        // An engine writes its manifest before its first data file.
         return names.Any(EngineFiles.IsDataFileName) ? throw new CorruptFileException(path, 0, "it is missing, but there are table files") : null;
     }
 

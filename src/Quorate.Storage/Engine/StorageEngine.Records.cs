@@ -1,24 +1,28 @@
 namespace Quorate.Storage.Engine;
 
-// Sizes the record cache (the row cache), whose memory comes out of the block cache's budget. The counts are its
-// lookups, the misses that a larger cache would have avoided, and the records that were added after a miss.
+// Sizes the record cache (the row cache), whose memory is taken from the block cache's budget. The size depends on
+// three counters: the lookups, the misses that a larger cache would have avoided, and the records that were added after
+// a miss.
 public sealed partial class StorageEngine
 {
-    private const int MinLookups = 1000; // Lookups between two decisions about the size.
-    private const int LookupsPerMiss = 64; // The cache grows above one avoidable miss in this many lookups.
-    // Calls of TuneRecordCache without a decision, after which the cache is freed.
+    private const int MinLookups = 1000; // The minimum number of lookups between two sizing decisions.
+
+    // The cache grows if it has more than one avoidable miss per this many lookups.
+    private const int LookupsPerMiss = 64;
+    // The cache is freed after this many calls of TuneRecordCache without a sizing decision.
     private const int MaxIdleCalls = 1000;
 
     private RecordCache? _recordCache; // Written under _gate.
-    private (int Lookups, int Avoidable, int Added) _counts; // Since the last decision.
+    private (int Lookups, int Avoidable, int Added) _counts; // The counters since the last sizing decision.
     private int _idleCalls; // Calls of TuneRecordCache since the last decision.
 
     /// <summary>
     /// Grows the record cache if it is too small, and frees it if it is unused. The thread that owns the engine calls
-    /// it several times a second.
+    /// this method periodically.
     /// </summary>
     /// <param name="minBytes">
-    /// The size of a cache to create regardless of demand, so that short simulated runs use one too.
+    /// If positive, a cache of this size is created regardless of demand, so that short simulation runs also exercise
+    /// the cache.
     /// </param>
     public void TuneRecordCache(long minBytes = 0)
     {
@@ -37,7 +41,8 @@ public sealed partial class StorageEngine
         (_counts, _idleCalls) = (default, 0);
         if (!isTooSmall) { return; }
 
-        // A new cache starts empty, so if most lookups miss, it grows fourfold instead of doubling twice.
+        // A new cache starts empty, so if most lookups miss, the cache grows fourfold in one step instead of doubling
+        // twice.
         if (_recordCache is null) { ResizeRecordCache(RecordCache.MinBytes); }
         else if (!mostLookupsMiss || !ResizeRecordCache(_recordCache.Bytes * 4))
         {
@@ -52,7 +57,7 @@ public sealed partial class StorageEngine
     }
 
     // Replaces the record cache. The size is 0 or a power of two of at least 16 KiB. Returns false if the block cache
-    // cannot spare that much.
+    // cannot lend that much memory.
     internal bool ResizeRecordCache(long bytes)
     {
         if (!_context.Cache.TryLend(_recordCache?.Bytes ?? 0, bytes)) { return false; }

@@ -2,8 +2,8 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-// Releases the resources of an idle engine, because a node may have thousands of them. A view is a read snapshot. It
-// holds a reference to a ReadState, which holds the memtables and the set of tables.
+// Releases the resources of an idle engine, because a node may have thousands of engines. A view is a read snapshot. A
+// view holds a reference to a ReadState, which holds references to the memtables and the set of tables.
 public sealed partial class StorageEngine
 {
     /// <summary>
@@ -13,10 +13,11 @@ public sealed partial class StorageEngine
     public bool IsIdle { get; private set; }
 
     /// <summary>
-    /// Frees caches and buffers. It also closes the files and drops their filters and index roots, unless a view or a
-    /// job needs them. Everything is restored on demand, so the thread that owns the engine may call it at any time.
+    /// Frees caches and buffers. Also closes the files and drops their Bloom filters and root index blocks, unless a
+    /// view or a job needs them. Everything is restored on demand, so the thread that owns the engine may call this
+    /// method at any time.
     /// </summary>
-    /// <returns>True if there were files to close.</returns>
+    /// <returns>True if any open files were closed.</returns>
     public bool ReleaseIdleResources()
     {
         if (_isDisposed) { return false; }
@@ -40,7 +41,7 @@ public sealed partial class StorageEngine
     // open files stay readable.
     private void ReopenForReaders()
     {
-        // No reader is left if nothing else holds the state, the set or any of its tables. See CloseFiles.
+        // No reader is left if only the engine holds the ReadState, the table set and the set's tables. See CloseFiles.
         if (_state.HasRefCount(1) && _tables.HasRefCount(2) && _tables.IsSoleOwner) { return; }
         try
         {
@@ -48,7 +49,7 @@ public sealed partial class StorageEngine
         }
         catch (Exception error) when (error is DiskException or CorruptFileException)
         {
-            // The reader that needs the file reports the error.
+            // The error is ignored here. A reader that needs the file will report it.
         }
     }
 
@@ -57,9 +58,10 @@ public sealed partial class StorageEngine
         bool wereOpen;
         using (LockScope.Enter(_gate))
         {
-            // A reader must acquire the state under this lock. If only the engine holds the state, and only the engine
-            // and that state hold the set of tables, no view reads this set. An older view may still hold an older set,
-            // however, which shares tables with this one or has obsolete tables that share its value files.
+            // A reader must acquire the ReadState under this lock. If only the engine holds the state, and only the
+            // engine and that state hold the current table set, no view reads the current set. However, an older view
+            // may still hold an older set, which may share tables with the current set, or have obsolete tables that
+            // share value files with the current set.
             if (!_state.HasRefCount(1) || !_tables.HasRefCount(2) || _obsoleteBytes > 0 || !_tables.IsSoleOwner)
             {
                 return false;

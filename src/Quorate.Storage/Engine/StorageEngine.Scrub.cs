@@ -1,18 +1,23 @@
 namespace Quorate.Storage.Engine;
 
-// The scrub verifies all files a little at a time, to find corruption while other replicas are still intact.
+// Scrubbing verifies all files incrementally, to find corruption while other replicas are still intact.
 public sealed partial class StorageEngine
 {
-    private readonly byte[] _scrubStart = []; // The start of a file. A step from here also verifies the metadata.
-    private ulong _scrubSortKey; // The EngineFile.SortKey of the current file. Earlier files are done.
-    private ulong _scrubEnd;  // Files with this SortKey or higher were created during the pass, and wait for the next.
+    // The position of the start of a file. A step that begins at this position also verifies the file's metadata.
+    private readonly byte[] _scrubStart = [];
+
+    // The EngineFile.SortKey of the current file. Files with lower sort keys have been verified in this pass.
+    private ulong _scrubSortKey;
+
+    // Files with this SortKey or higher were created during the current pass, and are left for the next pass.
+    private ulong _scrubEnd;
     private byte[]? _scrubPosition; // The position in the current file, or null outside a pass.
     private bool _isScrubbing;
 
     /// <summary>Bytes that scrubs have verified since the engine was opened.</summary>
     public long ScrubbedBytes { get; private set; }
 
-    /// <summary>Starts a pass over all files, or restarts the current one.</summary>
+    /// <summary>Starts a scrub pass over all files, or restarts the current pass.</summary>
     public void BeginScrub()
     {
         _scrubSortKey = 0;
@@ -20,8 +25,12 @@ public sealed partial class StorageEngine
         _scrubPosition = _scrubStart;
     }
 
-    /// <summary>Returns the next step of the pass, as an ordinary job. The caller sets the pace.</summary>
-    /// <param name="bytes">The bytes to verify. A step may exceed this by one block and the file's metadata.</param>
+    /// <summary>
+    /// Returns the next step of the scrub pass as an ordinary job. The caller controls the rate of the steps.
+    /// </summary>
+    /// <param name="bytes">
+    /// The number of bytes to verify. A step may exceed this number by one block and the file's metadata.
+    /// </param>
     /// <returns>Null if the previous step is still running, or the pass has ended.</returns>
     public EngineJob? NextScrub(long bytes)
     {
@@ -35,7 +44,7 @@ public sealed partial class StorageEngine
             return null;
         }
 
-        // A partly verified file may have been deleted.
+        // Begin at the start of the file unless it is the partly verified file, which may have been deleted meanwhile.
         if (next.SortKey != _scrubSortKey) { _scrubPosition = _scrubStart; }
         _scrubSortKey = next.SortKey;
         _isScrubbing = true;
@@ -48,7 +57,7 @@ public sealed partial class StorageEngine
         ScrubbedBytes += job.Bytes;
         if (_scrubSortKey != job.File.SortKey || _scrubPosition is null) { return; } // Another pass has begun.
 
-        // The caller has seen the error of a failed step, so the pass continues with the next file.
+        // The caller has already received the error of a failed step, so the pass continues with the next file.
         if (failed || job.ResumePosition is null)
         {
             (_scrubSortKey, _scrubPosition) = (_scrubSortKey + 1, _scrubStart);
@@ -79,7 +88,7 @@ internal sealed class ScrubJob : EngineJob
     // The number of bytes verified.
     public long Bytes => _bytes;
 
-    // Where the next part begins; null at the end of the file.
+    // The position at which the next step begins; null if this step reached the end of the file.
     public byte[]? ResumePosition { get; private set; }
 
     public override void Run()

@@ -18,7 +18,9 @@ public sealed record InspectedTable(
 
 /// <summary>An edit of the manifest.</summary>
 /// <param name="Offset">The offset in the file.</param>
-/// <param name="Position">The last Raft entry that the files contain after the edit; null if unchanged.</param>
+/// <param name="Position">
+/// The last Raft entry whose effects the files contain after the edit; null if the edit does not change it.
+/// </param>
 /// <param name="Removed">The names of the removed tables.</param>
 /// <param name="Added">The added tables.</param>
 public sealed record InspectedEdit(long Offset, LogPosition? Position, ImmutableArray<string> Removed, ImmutableArray<InspectedTable> Added);
@@ -28,12 +30,15 @@ public sealed record InspectedEdit(long Offset, LogPosition? Position, Immutable
 /// <param name="Length">The file size in bytes.</param>
 /// <param name="Generation">The generation, which starts at 1 and grows each time the manifest is rewritten.</param>
 /// <param name="Edits">All edits that can be read, in order.</param>
-/// <param name="IsSealed">True if the last edit is known to have been durable.</param>
+/// <param name="IsSealed">
+/// True if the manifest has a seal: a record that is written after an fsync, and that proves that the last edit was
+/// durable.
+/// </param>
 /// <param name="TornBytes">The size of an unfinished edit at the end.</param>
 /// <param name="Position">The last Raft entry whose effects the files contain.</param>
-/// <param name="NextFile">The next file's number.</param>
-/// <param name="Tables">The files after the last edit before any damage.</param>
-/// <param name="Damage">The defects. It is empty if the manifest is valid.</param>
+/// <param name="NextFile">The next unused file number.</param>
+/// <param name="Tables">The tables that result from applying the edits that precede the first defect.</param>
+/// <param name="Damage">The defects found; empty if the manifest is valid.</param>
 public sealed record ManifestReport(
     string Path, long Length, ulong Generation, ImmutableArray<InspectedEdit> Edits, bool IsSealed, long TornBytes,
     LogPosition Position, ulong NextFile, ImmutableArray<InspectedTable> Tables, ImmutableArray<FileDamage> Damage);
@@ -41,7 +46,7 @@ public sealed record ManifestReport(
 /// <summary>Reads a manifest for display, without opening its engine. It reports damage and continues.</summary>
 public static class ManifestInspector
 {
-    /// <summary>Reads the file.</summary>
+    /// <summary>Reads the manifest at the given path and describes its contents.</summary>
     /// <exception cref="DiskException">An I/O operation failed. Damage is reported in the result instead.</exception>
     public static ManifestReport Inspect(IFileSystem files, string path)
     {

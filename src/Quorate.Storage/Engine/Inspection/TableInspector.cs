@@ -7,15 +7,19 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>A defect in a file.</summary>
 /// <param name="Offset">The offset of the defect.</param>
-/// <param name="Defect">Its description.</param>
+/// <param name="Defect">A description of the defect.</param>
 public sealed record FileDamage(long Offset, string Defect);
 
 /// <summary>A block of a table file.</summary>
-/// <param name="Offset">Where it begins.</param>
-/// <param name="Length">Bytes in the file, without its checksum.</param>
+/// <param name="Offset">The offset of the block in the file.</param>
+/// <param name="Length">The stored size of the block in bytes, without its checksum.</param>
 /// <param name="Kind">"data", "index", "filter" or "properties".</param>
-/// <param name="Records">Records in a data block, entries in an index block, 0 otherwise.</param>
-/// <param name="UncompressedLength">Bytes in memory: more than in the file if the block is compressed.</param>
+/// <param name="Records">
+/// The number of records in a data block or of entries in an index block; 0 for other blocks.
+/// </param>
+/// <param name="UncompressedLength">
+/// The size of the block in memory, which exceeds the stored size if the block is compressed.
+/// </param>
 public sealed record InspectedBlock(long Offset, int Length, string Kind, int Records, int UncompressedLength);
 
 /// <summary>A record of a table file.</summary>
@@ -25,12 +29,12 @@ public sealed record InspectedBlock(long Offset, int Length, string Kind, int Re
 public sealed record InspectedRecord(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value, InspectedPointer? Separated = null);
 
 /// <summary>A pointer to a value in a value file.</summary>
-/// <param name="File">Name of the value file.</param>
+/// <param name="File">The name of the value file.</param>
 /// <param name="Offset">The offset in that file.</param>
-/// <param name="Length">Bytes of the value.</param>
+/// <param name="Length">The stored size of the value in bytes.</param>
 public sealed record InspectedPointer(string File, long Offset, int Length);
 
-/// <summary>A table's use of one value file (a blob file).</summary>
+/// <summary>A table's references to one value file (a blob file).</summary>
 /// <param name="Name">The file name, relative to the engine's directory.</param>
 /// <param name="Length">The file size in bytes.</param>
 /// <param name="Values">The number of values that the table points to.</param>
@@ -48,14 +52,14 @@ public sealed record InspectedRange(ReadOnlyMemory<byte> Lower, ReadOnlyMemory<b
 /// <param name="Number">The file number, from its name or else its footer; 0 if the footer cannot be read.</param>
 /// <param name="Records">The record count from the properties block; 0 if that block is damaged.</param>
 /// <param name="Tombstones">The number of those records that are tombstones.</param>
-/// <param name="KeyBytes">Bytes of all keys.</param>
-/// <param name="ValueBytes">Bytes of all values, including those in value files.</param>
-/// <param name="Smallest">First key.</param>
-/// <param name="Largest">Last key.</param>
+/// <param name="KeyBytes">The total size of the keys in bytes.</param>
+/// <param name="ValueBytes">The total size of the values in bytes, including the values in value files.</param>
+/// <param name="Smallest">The first key.</param>
+/// <param name="Largest">The last key.</param>
 /// <param name="RangeTombstones">The range tombstones, which hide the records of older files.</param>
-/// <param name="Separated">The value files that it points into.</param>
+/// <param name="Separated">The value files that the table's records point to.</param>
 /// <param name="Blocks">All readable blocks. An index block follows its children.</param>
-/// <param name="Damage">The defects. It is empty if the file is intact.</param>
+/// <param name="Damage">The defects found; empty if the file is intact.</param>
 public sealed record TableReport(
     string Path, long Length, ulong Number, ulong Records, ulong Tombstones, ulong KeyBytes, ulong ValueBytes,
     ReadOnlyMemory<byte> Smallest, ReadOnlyMemory<byte> Largest, ImmutableArray<InspectedRange> RangeTombstones, ImmutableArray<InspectedValueFileUse> Separated,
@@ -67,7 +71,9 @@ public static class TableInspector
     /// <summary>Reads a whole file, one block at a time.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="path">The file. If its name has a file number, the footer must have the same number.</param>
-    /// <param name="onRecord">Called for each readable record in order; null if only the report matters.</param>
+    /// <param name="onRecord">
+    /// Called for each readable record, in order; null if the caller needs only the report.
+    /// </param>
     /// <exception cref="DiskException">An I/O operation failed. Damage is reported in the result instead.</exception>
     public static TableReport Inspect(IFileSystem files, string path, Action<InspectedRecord>? onRecord = null)
     {
@@ -188,8 +194,8 @@ public static class TableInspector
             if (_properties is null) { AddDamage(handle.Offset, "the properties are malformed"); }
         }
 
-        // Returns a verified block, or null if it is damaged. It adds filter and properties blocks to the report;
-        // VisitBlock adds the others, once it has counted their records.
+        // Returns a verified block, or null if the block is damaged. This method adds filter and properties blocks to
+        // the report. VisitBlock adds data and index blocks, after it has counted their records.
         private Block? ReadBlock(BlockHandle handle, string kind, int depth)
         {
             int bytes = StoredBlock.SizeOnDisk(_version, handle.Length);

@@ -9,8 +9,10 @@ namespace Quorate.Storage.Engine;
 /// <param name="Length">The file size in bytes.</param>
 /// <param name="Number">The file number.</param>
 /// <param name="Values">The number of values, whether or not a table still points to them.</param>
-/// <param name="ValueBytes">The stored size of the values, without the length and checksum before each.</param>
-/// <param name="Damage">The defects. It is empty if the file is intact.</param>
+/// <param name="ValueBytes">
+/// The stored size of the values, excluding the length and checksum that precede each value.
+/// </param>
+/// <param name="Damage">The defects found; empty if the file is intact.</param>
 public sealed record ValueFileReport(string Path, long Length, ulong Number, long Values, long ValueBytes, ImmutableArray<FileDamage> Damage);
 
 /// <summary>

@@ -15,27 +15,30 @@ public abstract class EngineCheckpoint : IDisposable
     /// <summary>Names (relative to the engine's directory) and lengths of the files.</summary>
     public abstract ImmutableArray<(string Name, long Length)> Files { get; }
 
-    /// <summary>What <see cref="StorageEngine.InstallCheckpoint"/> needs besides the files.</summary>
+    /// <summary>
+    /// The encoded manifest, which <see cref="StorageEngine.InstallCheckpoint"/> needs in addition to the files.
+    /// </summary>
     public abstract ReadOnlyMemory<byte> Manifest { get; }
 
     /// <summary>
-    /// Creates an independent engine in a directory by hard-linking these files. Where links are impossible, it copies
-    /// them. Any thread may call it before the checkpoint is disposed.
+    /// Creates an independent engine in a directory by hard-linking the checkpoint's files, or by copying them where
+    /// hard links are not possible. May be called on any thread until the checkpoint is disposed.
     /// </summary>
     /// <param name="directory">
-    /// A new or empty directory next to the engine's. It holds a durable engine when this method returns. After a
-    /// crash, it holds one only if it has a manifest.
+    /// A new or empty directory next to the engine's directory. When this method returns, the directory contains a
+    /// durable engine. After a crash, the directory contains an engine only if it has a manifest.
     /// </param>
     /// <param name="lower">The inclusive lower bound of the keys that the new engine sees.</param>
     /// <param name="upper">The exclusive upper bound; empty for none.</param>
     /// <param name="at">
-    /// The position of the new engine; null for <see cref="Position"/>. No key within the bounds may have been written
-    /// after it.
+    /// The log position of the new engine; null for <see cref="Position"/>. No key within the bounds may have been
+    /// written after that position.
     /// </param>
     /// <remarks>
-    /// A shard split calls this once for each half. The halves share the files that have keys of both until compactions
-    /// rewrite them, at the latest after <see cref="StorageEngine.RequestFullCompaction"/>. Keys with the same Bloom
-    /// filter prefix must be in the same half.
+    /// A shard split calls this method once for each half of the shard. A file that has keys of both halves stays
+    /// shared until compactions rewrite it, which happens at the latest after
+    /// <see cref="StorageEngine.RequestFullCompaction"/>. Keys with the same Bloom filter prefix must be in the same
+    /// half.
     /// </remarks>
     /// <exception cref="DiskException">An I/O operation failed. The new directory is unusable.</exception>
     public abstract void LinkTo(string directory, ReadOnlySpan<byte> lower = default, ReadOnlySpan<byte> upper = default, LogPosition? at = null);
@@ -64,7 +67,7 @@ internal sealed class Checkpoint : EngineCheckpoint
         _snapshotEdit = ManifestJob.SnapshotEdit(tables, nextFile, position);
         var buffer = new ByteWriter();
 
-        // Unencrypted, because the receiver has other encryption keys.
+        // The manifest is not encrypted, because the receiving replica has different encryption keys.
         ManifestWriter.EncodeSnapshot(buffer, generation: 1, _snapshotEdit, cipher: null);
         _manifest = buffer.ToArray();
     }
@@ -94,7 +97,7 @@ internal sealed class Checkpoint : EngineCheckpoint
         EngineFiles.CreateDirectory(_context.Files, directory);
         foreach (string name in names) { LinkOrCopy(EngineFiles.PathOf(_context.Directory, name), EngineFiles.PathOf(directory, name)); }
 
-        // The files must be durable before a manifest names them.
+        // The files must be durable before a manifest lists them.
         _context.Files.SyncDirectory(directory);
         ManifestWriter.WriteInitial(_context.Files, directory, generation: 0, _snapshotEdit with { Added = tables, Position = at ?? Position });
     }

@@ -4,7 +4,7 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>One atomic change to the set of tables that forms the flushed state.</summary>
-/// <param name="NextFile">A number greater than that of every file.</param>
+/// <param name="NextFile">A number greater than every file number in use.</param>
 /// <param name="Position">
 /// The last Raft entry whose effects the files contain after the edit; null if unchanged.
 /// </param>
@@ -13,8 +13,8 @@ namespace Quorate.Storage.Engine;
 internal sealed record ManifestEdit(
     ulong NextFile, LogPosition? Position, IReadOnlyList<ulong> Removed, IReadOnlyList<(int Level, TableInfo Table)> Added)
 {
-    // True if a table's upper bound is not a key followed by a zero byte, and so cannot be stored as the last key. Such
-    // an edit needs the record type EditWithEndsType.
+    // True if the exclusive upper bound of an added table does not end in a zero byte, so that the bound cannot be
+    // derived from a stored last key. Such an edit needs the record type EditWithEndsType.
     public bool HasExplicitEnds => Added.Any(static added => added.Table.End[^1] != 0);
 
     public void Write(ByteWriter writer)
@@ -74,8 +74,8 @@ internal sealed record ManifestEdit(
 /// Header: magic u64 | version u32 | generation u64 | crc u32.
 /// Record: length u32 | crc u32 | payload. The crc covers the generation, the record's offset, the length and the
 /// payload, so a stale or misdirected page is invalid.
-/// Payload: type u8, then an edit, or nothing for a seal. A seal is a commit marker: the writer puts one after each
-/// edit's fsync, without syncing it. It thus proves that the preceding edit was durable.
+/// Payload: type u8, then an edit, or nothing for a seal. A seal is a commit marker: the writer appends a seal after
+/// the fsync of each edit, and does not sync the seal. A seal therefore proves that the preceding edit was durable.
 /// </remarks>
 internal static class ManifestFormat
 {
@@ -99,7 +99,8 @@ internal static class ManifestFormat
         Pad(writer, start);
     }
 
-    // Encodes the record for an offset of the file, padded to whole pages. A null edit is a seal.
+    // Encodes the record that will be stored at the given file offset, padded to whole pages. If the edit is null, the
+    // record is a seal.
     public static void WriteRecord(
         ByteWriter writer, ulong generation, long offset, ManifestEdit? edit, IRecordCipher? cipher)
     {
@@ -140,7 +141,7 @@ internal static class ManifestFormat
         return null;
     }
 
-    // Returns the stored payload at an offset, including its type. It is empty if no valid record is there.
+    // Returns the stored payload at an offset, including its type byte, or an empty span if no valid record is there.
     public static ReadOnlySpan<byte> PayloadAt(ReadOnlySpan<byte> file, ulong generation, long offset)
     {
         ReadOnlySpan<byte> rest = file[(int)offset..];
@@ -151,7 +152,7 @@ internal static class ManifestFormat
         return BinaryPrimitives.ReadUInt32LittleEndian(rest[4..]) == Checksum(generation, offset, payload) ? payload : default;
     }
 
-    // The plaintext of a stored payload; empty if it fails authentication.
+    // Returns the plaintext of a stored payload, or an empty span if the payload fails authentication.
     public static ReadOnlySpan<byte> Decrypt(
         ReadOnlySpan<byte> stored, ulong generation, long offset, IRecordCipher? cipher)
     {

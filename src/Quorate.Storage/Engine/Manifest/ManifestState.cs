@@ -41,7 +41,8 @@ internal sealed class ManifestState
         return null;
     }
 
-    // Returns a defect if a table's bounds are empty or two tables overlap in a level other than 0; otherwise null.
+    // Returns a description of the defect if a table's key range is empty, or if two tables overlap in a level other
+    // than 0. Otherwise returns null.
     public string? CheckLevels()
     {
         for (int level = 1; level < TableSet.LevelCount; level++)
@@ -75,8 +76,8 @@ internal sealed class ManifestState
 /// <param name="End">The offset for the next edit.</param>
 /// <param name="TornBytes">The size of an unfinished edit at that offset, or 0.</param>
 /// <param name="IsSealed">
-/// True if a seal follows the last edit. A seal is an empty record written after the fsync, so it proves that the edit
-/// is durable.
+/// True if a seal follows the last edit. A seal is an empty record that is written after the edit's fsync, so it proves
+/// that the edit is durable.
 /// </param>
 internal sealed record ManifestContent(ManifestState State, ulong Generation, long End, long TornBytes, bool IsSealed)
 {
@@ -142,8 +143,8 @@ internal sealed record ManifestContent(ManifestState State, ulong Generation, lo
         if (state.CheckLevels() is { } overlap) { throw new CorruptFileException(path, lastEditOffset, overlap); }
 
         // An edit is written only after its predecessors are durable, so a valid record after a defect proves
-        // corruption. The remains of an edit that did not fit on a full disk may follow a seal, but they are never a
-        // valid record.
+        // corruption. Fragments of an edit whose write failed on a full disk may follow a seal, but those fragments
+        // never form a valid record.
         for (long at = end + ManifestFormat.PageBytes; at < file.Length; at += ManifestFormat.PageBytes)
         {
             if (!ManifestFormat.PayloadAt(file, generation, at).IsEmpty)

@@ -3,17 +3,20 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Appends edits to the manifest, or rewrites it as a single edit. One job at a time uses the writer. It closes the
-/// file between edits, because they are rare and a node may have thousands of engines.
+/// Appends edits to the manifest, or rewrites the manifest as a single edit. Only one job at a time uses the writer.
+/// The writer closes the file between edits, because edits are rare and a node may have thousands of engines.
 /// </summary>
 internal sealed class ManifestWriter(IFileSystem files, string directory, int rewriteAtBytes)
 {
     private readonly ByteWriter _buffer = new();
     private ulong _generation;
-    private long _end; // The offset for the next edit, a multiple of the page size. All before it is durable.
+
+    // The offset for the next edit, a multiple of the page size. All bytes before this offset are durable.
+    private long _end;
     private bool _mustRewrite = true; // False only while the file is known to hold every edit so far.
 
-    // The size after the last open or rewrite. A rewrite for size waits until the file is twice as large.
+    // The file size after the last Resume or rewrite. The manifest is not rewritten because of its size until it has
+    // grown to twice this size.
     private long _initialSize;
 
     public long Bytes => _end;
@@ -32,7 +35,8 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
         _mustRewrite = false;
     }
 
-    // Sets the generation that the next manifest must exceed, so that it cannot be mistaken for an older one.
+    // Sets the generation that the next manifest must exceed, so that the next manifest cannot be mistaken for an older
+    // manifest.
     public void SetBaseGeneration(ulong generation) => _generation = generation;
 
     /// <summary>Makes an edit durable.</summary>
@@ -50,7 +54,7 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
 
         using IFile file = EngineFiles.OpenExisting(files, FinalPath, OpenMode.ReadWrite);
 
-        // After a failure the file's content is unknown, so the next edit must rewrite it.
+        // After a failure the file's content is unknown, so the next Append must rewrite the file.
         _mustRewrite = true;
         Encode(edit);
         file.Write(_end, _buffer.Written);
@@ -101,8 +105,8 @@ internal sealed class ManifestWriter(IFileSystem files, string directory, int re
         _mustRewrite = false;
     }
 
-    // A seal is an empty record that marks the preceding edit as durable. It is not synced, and the next edit
-    // overwrites it. It lets recovery detect later damage to the last edit.
+    // A seal is an empty record that marks the preceding edit as durable, which lets recovery distinguish later damage
+    // to that edit from a torn write. The seal is not synced, and the next edit overwrites it.
     private void WriteSeal(IFile file)
     {
         Encode(edit: null);

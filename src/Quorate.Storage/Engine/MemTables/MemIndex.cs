@@ -12,9 +12,9 @@ namespace Quorate.Storage.Engine;
 /// indexes and CPU caches", 2001).
 /// </para>
 /// <para>
-/// The writer changes pages in place and readers take no lock, so a reader may get a wrong node and must check it
-/// against the list. It always gets some node: every slot that was ever counted holds a valid pointer, a page never
-/// changes its level, and nothing is freed before the memtable is.
+/// The writer changes pages in place and readers take no lock, so a reader may get the wrong node and must verify the
+/// result against the list. The result is always a valid node, however: every slot that a page's Count has ever
+/// included holds a valid pointer, a page never changes its level, and no memory is freed until the memtable is freed.
 /// </para>
 /// </remarks>
 internal sealed unsafe class MemIndex
@@ -25,7 +25,7 @@ internal sealed unsafe class MemIndex
 
     private readonly MemTable _table;
     private nint _root;
-    private bool _hasFilledParent; // A split has filled a parent since the current group's descent.
+    private bool _hasFilledParent; // True if a split has made a parent page full since the current group's descent.
 
     /// <param name="table">Provides the memory.</param>
     /// <param name="head">The sentinel node at the head of the list.</param>
@@ -35,10 +35,10 @@ internal sealed unsafe class MemIndex
         _root = (nint)NewRoot(level: 0, head, child: null);
     }
 
-    /// <summary>How often the writer has read a node to compare its key.</summary>
+    /// <summary>The number of times that the writer has read a node to compare its key.</summary>
     public long KeyReads { get; private set; }
 
-    /// <summary>How often the writer has descended the tree, for one node or for a group.</summary>
+    /// <summary>The number of times that the writer has descended the tree, for one node or for a group.</summary>
     public long Descents { get; private set; }
 
     /// <summary>
@@ -65,8 +65,9 @@ internal sealed unsafe class MemIndex
 
     /// <summary>Links a group of initialized nodes into the list and adds them to the tree, oldest first.</summary>
     /// <remarks>
-    /// The nodes descend together, level by level, so that their cache misses overlap. The tree becomes the same as if
-    /// they came one by one: a node whose path needs a split, or whose leaf was split meanwhile, descends again alone.
+    /// The nodes descend the tree together, level by level, so that their cache misses overlap. The resulting tree is
+    /// the same as if the nodes had been added one by one: if a node's path needs a split, or its leaf has been split
+    /// since the group's descent, the node is inserted with a separate descent.
     /// </remarks>
     public void Add(ReadOnlySpan<nint> nodes)
     {
@@ -98,8 +99,8 @@ internal sealed unsafe class MemIndex
         KeyReads += reads;
     }
 
-    // Finds the leaf for each node, and prefetches the node's future neighbors in the list. Returns how many keys it
-    // has read.
+    // Finds the leaf for each node, and prefetches the node's future neighbors in the list. Returns the number of keys
+    // that were read from nodes.
     private int FindLeaves(ReadOnlySpan<nint> nodes, Span<Target> targets)
     {
         Descents++;
@@ -179,12 +180,12 @@ internal sealed unsafe class MemIndex
         }
     }
 
-    // The first node after a slot's range, given the first node after the page's range.
+    // Returns the first node after a slot's key range. The bound argument is the first node after the page's key range.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static byte* BoundOf(Page* page, int slot, byte* bound) =>
         slot + 1 < page->Count ? (byte*)Nodes(page)[slot + 1] : bound;
 
-    // Returns the last slot with a smaller abbreviated key, or else the first slot. It reads no node.
+    // Returns the last slot with a smaller abbreviated key, or else the first slot. No node is read.
     private static int LastSlotBelow(Page* page, ulong abbrev)
     {
         unchecked
@@ -200,7 +201,8 @@ internal sealed unsafe class MemIndex
         }
     }
 
-    // Returns the last slot whose node sorts before this version of the key. The first one always is.
+    // Returns the last slot whose node sorts before this version of the key. The node in the first slot is assumed to
+    // sort before it.
     private static int Search(Page* page, ReadOnlySpan<byte> key, ulong sequence, ref int reads)
     {
         unchecked
@@ -218,7 +220,7 @@ internal sealed unsafe class MemIndex
                     isBefore = MemTable.IsBefore(VolatileAccess.Read(Nodes(page) + middle), key, sequence);
                 }
 
-                // The outcome is random, so arithmetic is faster than a branch.
+                // The outcome of the comparison is unpredictable, so arithmetic is faster than a branch.
                 int mask = -(isBefore ? 1 : 0);
                 low += (middle - low) & mask;
                 high += (middle - high) & ~mask;
@@ -269,7 +271,7 @@ internal sealed unsafe class MemIndex
         }
     }
 
-    // Pointers move one by one, because a block copy may tear them.
+    // Pointers are moved one by one, because a concurrent reader could see a torn pointer during a block copy.
     private static void Insert(Page* page, int slot, byte* node, Page* child)
     {
         unchecked
@@ -290,8 +292,8 @@ internal sealed unsafe class MemIndex
         }
     }
 
-    // After a split, the keys of a page may share a longer prefix. Recomputing the abbreviated keys reads every node,
-    // so it is done only if many of them are equal.
+    // After a split, the keys of a page may share a longer prefix. Recomputing the abbreviated keys reads every node of
+    // the page, so it is done only if many of the abbreviated keys are equal.
     private static void ExtendPrefix(Page* page, byte* bound)
     {
         int ties = 0;
@@ -355,14 +357,14 @@ internal sealed unsafe class MemIndex
         public int Count;
         public int PrefixLength;
         public int Level;
-        public int Splits; // Only the writer reads it.
+        public int Splits; // The number of times that the page was split. Only the writer reads this field.
     }
 
-    // Where a node of a group belongs, as of the group's descent.
+    // The insertion point of one node of a group, as found by the group's descent.
     private struct Target
     {
         public Page* CurrentPage;
-        public byte* Bound; // The first node after that page's range, or null.
+        public byte* Bound; // The first node after the key range of CurrentPage, or null.
         public byte* Predecessor; // The node whose link will probably change.
         public byte* TiedNode; // A node whose key the search will read, or null.
         public int Splits;

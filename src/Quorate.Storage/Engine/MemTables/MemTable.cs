@@ -10,27 +10,33 @@ namespace Quorate.Storage.Engine;
 /// writes, and any thread reads without a lock. The versions of a key are adjacent, newest first.
 /// </summary>
 /// <remarks>
-/// A node (header | key | value) is complete before its pointer is published. It never moves, and only its link
-/// changes, so a reader sees a whole node or none. Readers ignore versions above their own sequence number. New records
-/// are first staged, and then linked into the list in groups. If <see cref="RecentNodes"/>, a cache of the newest node
-/// of hot keys, had an older version of the key, a pointer to the oldest known version precedes the header, so that a
-/// scan skips the versions of a hot key in one step. In a large store most lookups find nothing here, which costs
-/// several CPU cache misses in the index. A Bloom filter of key prefixes therefore comes first. It keeps all bits of a
-/// prefix in one word, so it costs one miss (Putze, Sanders, Singler, "Cache-, hash- and space-efficient Bloom
-/// filters", 2007).
+/// A node (header | key | value) is complete before its pointer is published. A node never moves, and only its link
+/// changes, so a reader never sees a partial node. Readers ignore versions above their own sequence number. New records
+/// are first staged, and then linked into the list in groups.
+/// <see cref="RecentNodes"/> caches the newest node of each hot key. If that cache has an older version of a key that
+/// is being written, a pointer to the oldest known version precedes the new node's header, so that a scan skips all
+/// versions of a hot key in one step.
+/// In a large store, most lookups do not find their key in the memtable, and each index search costs several CPU cache
+/// misses. A lookup therefore first tests a Bloom filter of key prefixes. The filter keeps all bits of a prefix in one
+/// word, so a test costs one cache miss (Putze, Sanders, Singler, "Cache-, hash- and space-efficient Bloom filters",
+/// 2007).
 /// </remarks>
 internal sealed unsafe class MemTable : RefCounted
 {
     private const int MaxSteps = 64; // Locate walks this many list nodes before it searches the index again.
-    private const int MaxStaged = 16; // Records that are indexed as a group. Their leaves fit into the L1 cache.
+
+    // The maximum number of records that are indexed as a group. Their leaf pages fit into the L1 cache.
+    private const int MaxStaged = 16;
     private const int FirstSlabBytes = 1024; // A server may have thousands of empty memtables.
     private const int LargestSlabBytes = 1024 * 1024;
     private const int MinFilterWords = 8;
     private const int FilterGrowth = 4;
-    private const int KeysPerWord = 8; // The filter grows at this load, at which 5 % are false positives.
+    private const int KeysPerWord = 8; // The filter grows at this load, at which its false positive rate is about 5%.
     private const int MinRecentSlots = 16;
     private const int MaxRecentSlots = 128 * 1024;
-    private const int RecordsPerSearch = 16; // More than one search per 16 records enables RecentNodes.
+
+    // RecentNodes is created or enlarged when the writer needs more than one index search per this many records.
+    private const int RecordsPerSearch = 16;
 
     private readonly List<nint> _slabs = [];
     private readonly nint[] _staged = new nint[MaxStaged]; // Complete nodes that are not in the list yet.
@@ -41,7 +47,10 @@ internal sealed unsafe class MemTable : RefCounted
     private int _freeBytes;
     private int _nextSlabBytes = FirstSlabBytes;
     private readonly FilterPrefixLength? _prefixLength;
-    private ulong[] _filter; // A reader may keep using a replaced filter, which has all keys that it can see.
+
+    // A reader may keep using a filter that has been replaced, because that filter contains all keys that are visible
+    // to the reader.
+    private ulong[] _filter;
     private DeletedRanges? _deleted;
     private volatile RecentNodes? _recent;
     private long _searchesAtResize; // The value of Searches when _recent was last replaced.
@@ -60,7 +69,7 @@ internal sealed unsafe class MemTable : RefCounted
         Bytes = 0;
     }
 
-    // An engine that is dropped without Dispose, as after a simulated crash, must not leak.
+    // An engine that is abandoned without Dispose, as after a simulated crash, must not leak native memory.
     ~MemTable() => FreeSlabs();
 
     // The size of all records, their headers and the index.
@@ -68,7 +77,7 @@ internal sealed unsafe class MemTable : RefCounted
 
     public int Count { get; private set; }
 
-    // Every record's sequence number exceeds this one.
+    // The sequence number of every record in this memtable is greater than this value.
     public ulong BaseSequence { get; init; }
 
     /// <inheritdoc cref="MemIndex.KeyReads"/>
@@ -77,10 +86,11 @@ internal sealed unsafe class MemTable : RefCounted
     /// <inheritdoc cref="MemIndex.Descents"/>
     public long Descents => _index.Descents;
 
-    // How often the writer has had to search the index for a key that is here.
+    // The number of times that the writer had to search the index for a key that exists in this memtable.
     public long Searches { get; private set; }
 
-    // How often a scan has had to search for the end of a key's versions. Concurrent updates may be lost.
+    // The number of times that a scan had to search the index to skip the remaining versions of a key. Concurrent
+    // increments may be lost.
     public long VersionSearches { get; private set; }
 
     // True if the filter is larger than an empty memtable needs.
@@ -96,7 +106,7 @@ internal sealed unsafe class MemTable : RefCounted
 
     public static ulong Sequence(byte* node) => ((Header*)node)->Sequence;
 
-    // True if the node has a smaller key, or a newer version of this one.
+    // True if the node has a smaller key, or has the same key and a higher sequence number.
     public static bool IsBefore(byte* node, ReadOnlySpan<byte> key, ulong sequence)
     {
         int order = Key(node).SequenceCompareTo(key);
@@ -117,8 +127,8 @@ internal sealed unsafe class MemTable : RefCounted
         LinkStaged();
     }
 
-    // As Add, but it defers indexing. Until LinkStaged, searches may miss the record, and Bytes omits its index pages.
-    // The stored value is the concatenation of value and tail.
+    // Like Add, but defers indexing. Until LinkStaged is called, searches may miss the record, and Bytes does not
+    // include the index pages that the record needs. The stored value is the concatenation of value and tail.
     public void Stage(
         ulong sequence, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isTombstone,
         ReadOnlySpan<byte> tail = default)
@@ -152,13 +162,15 @@ internal sealed unsafe class MemTable : RefCounted
         if (_stagedCount == 0) { return; }
         ReadOnlySpan<nint> nodes = _staged.AsSpan(0, _stagedCount);
         _stagedCount = 0;
-        if (_prefixLength is not null) { AddToFilter(nodes); } // Before readers can see the records.
+
+        // The filter is updated before readers can see the records.
+        if (_prefixLength is not null) { AddToFilter(nodes); }
         _index.Add(nodes);
     }
 
     // Writes a tombstone for each live key of this memtable in the range, and stores the range as a range tombstone for
-    // older memtables and tables. A range therefore applies only to keys that have no visible version here. Returns the
-    // number of tombstones and earlier ranges that it skipped.
+    // older memtables and tables. A range tombstone therefore applies only to keys that have no visible version in this
+    // memtable. Returns the number of existing tombstones and range tombstones that were skipped.
     public int DeleteRange(ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         LinkStaged();
@@ -169,7 +181,7 @@ internal sealed unsafe class MemTable : RefCounted
             else { Add(sequence, Key(node), default, isTombstone: true); }
         }
 
-        // Only the gaps between existing ranges are added, so a range never changes under a reader.
+        // Only the gaps between existing ranges are added, so a stored range never changes while a reader uses it.
         MemTable ranges = _deleted?.Ranges ?? new();
         _deleted = new(ranges, (_deleted?.Bounds ?? KeyRanges.None).BoundingRangeWith(lower, upper));
         long before = ranges.Bytes;
@@ -214,15 +226,16 @@ internal sealed unsafe class MemTable : RefCounted
     public bool IsRangeDeleted(ReadOnlySpan<byte> key, ulong sequence) =>
         _deleted is { } deleted && deleted.Bounds.Contains(key) && RangeOf(key, sequence, out _, out _) != null;
 
-    // Returns the node of that range, whose Key and Value are its lower and upper bounds. If there is none, returns
-    // null and the neighboring ranges, which may be null too.
+    // Returns the node of the deleted range that contains the key as of the sequence number. The node's Key and Value
+    // are the range's lower and upper bounds. If no range contains the key, returns null and sets before and after to
+    // the neighboring ranges, each of which may be null.
     public byte* RangeOf(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* after)
     {
         before = after = null;
         return _deleted is { } deleted ? deleted.Ranges.FindRange(key, sequence, out before, out after) : null;
     }
 
-    // All ranges that were deleted here.
+    // Returns all ranges that were deleted in this memtable.
     public KeyRanges ReadRanges()
     {
         var found = new List<KeyRange>();
@@ -247,7 +260,7 @@ internal sealed unsafe class MemTable : RefCounted
         }
     }
 
-    // True if a key within the bounds was written or deleted after one sequence number, and up to another.
+    // True if a key within the bounds was written or deleted at a sequence number in the interval (after, sequence].
     public bool HasWrites(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong after, ulong sequence)
     {
         if (lower.IsEmpty) { lower = [0]; }
@@ -264,7 +277,8 @@ internal sealed unsafe class MemTable : RefCounted
         return filter.Length == 0 || (filter[WordOf(hash, filter.Length)] & bits) == bits;
     }
 
-    // The newest version of a key as of a sequence number, or null. The hash is that of MayContain.
+    // Returns the newest version of a key as of a sequence number, or null. The hash is the hash of the key's filter
+    // prefix, as for MayContain.
     public byte* Find(ReadOnlySpan<byte> key, ulong hash, ulong sequence, bool isWriter)
     {
         if (!MayContain(hash)) { return null; }
@@ -276,11 +290,12 @@ internal sealed unsafe class MemTable : RefCounted
         return node;
     }
 
-    // As Find, but it looks only in RecentNodes, so null means unknown. It finds staged records too.
+    // Like Find, but looks only in RecentNodes, so null means that the result is unknown. Also finds staged records.
     public byte* FindRecent(ReadOnlySpan<byte> key, ulong sequence) =>
         _recent is { } recent ? RecentNodes.Find(recent.SlotOf(key), key, sequence) : null;
 
-    // The newest version of the first key at or after the given one, as of a sequence number; null if there is none.
+    // Returns the newest version, as of a sequence number, of the first key at or after the given key; null if there is
+    // no such key.
     public byte* FirstAtOrAfter(ReadOnlySpan<byte> key, ulong sequence)
     {
         byte* node = FirstNotBefore(key, sequence);
@@ -288,7 +303,8 @@ internal sealed unsafe class MemTable : RefCounted
         return node;
     }
 
-    // The newest visible version of the last key before the given one, or of the very last key if hasKey is false.
+    // Returns the newest visible version of the last key before the given key, or of the memtable's last key if hasKey
+    // is false.
     public byte* LastBefore(ReadOnlySpan<byte> key, bool hasKey, ulong sequence)
     {
         while (true)
@@ -303,13 +319,13 @@ internal sealed unsafe class MemTable : RefCounted
         }
     }
 
-    // The newest version of the first key after that of a node.
+    // Returns the newest visible version of the first key after the node's key.
     public byte* FirstAfter(byte* node, ulong sequence)
     {
         ReadOnlySpan<byte> key = Key(node);
         byte* next = Next(OldestVersion(node));
 
-        // Neighbors in the list lie far apart in memory, so prefetch the one after the next.
+        // Neighbors in the list lie far apart in memory, so prefetch the successor of the next node.
         if (Sse.IsSupported && next != null) { Sse.Prefetch0(Next(next)); }
         for (int steps = 0; next != null && Key(next).SequenceEqual(key); steps++)
         {
@@ -389,7 +405,7 @@ internal sealed unsafe class MemTable : RefCounted
 
     private static byte* Next(byte* node) => VolatileAccess.Read(&((Header*)node)->Next);
 
-    // The first node with a greater key, or with this key and a sequence number up to the given one.
+    // Returns the first node that has a greater key, or that has this key and at most the given sequence number.
     private byte* FirstNotBefore(ReadOnlySpan<byte> key, ulong sequence)
     {
         Locate(key, sequence, out byte* next);
@@ -403,8 +419,8 @@ internal sealed unsafe class MemTable : RefCounted
         return node == _head ? null : node;
     }
 
-    // Returns the nodes around a version of a key. The index is only a hint, because the writer may be changing it, so
-    // the result is verified against the list.
+    // Returns the last node before a version of a key, and sets next to that node's successor. The index is only a
+    // hint, because the writer may be changing it, so the result is verified against the list.
     private byte* Locate(ReadOnlySpan<byte> key, ulong sequence, out byte* next)
     {
         while (true)
@@ -419,7 +435,7 @@ internal sealed unsafe class MemTable : RefCounted
         }
     }
 
-    // Memory for a node or a page of the index.
+    // Allocates memory for a node, for a page of the index, or for the slots of RecentNodes.
     public byte* Allocate(int length)
     {
         int bytes = (length + 7) & ~7;
@@ -437,11 +453,13 @@ internal sealed unsafe class MemTable : RefCounted
         _free = (byte*)NativeMemory.AlignedAlloc((nuint)bytes, 8);
         _freeBytes = bytes;
         _slabs.Add((nint)_free);
-        _nextSlabBytes = Math.Min(_nextSlabBytes * 2, LargestSlabBytes); // A small shard takes little memory.
+
+        // Slabs grow gradually, so that a small shard takes little memory.
+        _nextSlabBytes = Math.Min(_nextSlabBytes * 2, LargestSlabBytes);
     }
 
-    // Searches a memtable of ranges, as RangeOf describes. The ranges are disjoint, so only the last visible one that
-    // starts at or before the key can contain it.
+    // Implements RangeOf on a memtable that stores ranges. The ranges are disjoint, so only the last visible range that
+    // starts at or before the key can contain the key.
     private byte* FindRange(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* after)
     {
         before = null;
@@ -451,7 +469,7 @@ internal sealed unsafe class MemTable : RefCounted
         return before != null && key.SequenceCompareTo(Value(before)) < 0 ? before : null;
     }
 
-    // Returns the range that contains the key, or else the next one.
+    // Returns the range that contains the key, or else the first range after the key.
     private byte* RangeFrom(ReadOnlySpan<byte> key, ulong sequence)
     {
         byte* range = FindRange(key, sequence, out _, out byte* after);
@@ -467,14 +485,14 @@ internal sealed unsafe class MemTable : RefCounted
     /// <param name="Ranges">
     /// Disjoint ranges, each with its lower bound as the key and its upper bound as the value.
     /// </param>
-    /// <param name="Bounds">One range that covers them all, so that most reads need no search.</param>
+    /// <param name="Bounds">A single range that covers all deleted ranges, so that most reads need no search.</param>
     private sealed record DeletedRanges(MemTable Ranges, KeyRanges Bounds);
 
     private struct Header
     {
         public ulong Sequence;
         public nint Next;
-        // The key's length. The sign bit says that the pointer to an older version is there.
+        // The key's length. The sign bit is set if a pointer to the oldest known version precedes the header.
         public int KeyLengthAndFlag;
         public int ValueLength; // -1 for a tombstone.
 
@@ -489,7 +507,9 @@ internal sealed unsafe class MemTable : RefCounted
 internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool hidesOlder = false) : SourceCursor
 {
     private byte* _node;
-    private bool _hasGap; // The last key lay between these two ranges, and the next key probably does too.
+
+    // True if the previous key lay between the ranges _before and _after. The next key probably lies there too.
+    private bool _hasGap;
     private byte* _before;
     private byte* _after;
 

@@ -23,7 +23,10 @@ internal sealed unsafe class RecentNodes
 
     public int Slots { get; }
 
-    /// <summary>Returns the newest version of a key, or null if it is unknown or later than the sequence.</summary>
+    /// <summary>
+    /// Returns the newest version of a key, or null if that version is not cached or has a higher sequence number than
+    /// the given one.
+    /// </summary>
     public static byte* Find(nint* slot, ReadOnlySpan<byte> key, ulong sequence)
     {
         byte* node = VolatileAccess.Read(slot);

@@ -4,8 +4,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// A forward cursor that skips the damaged blocks of a sorted run. It reports the last key of each such block, and
-/// continues at the next possible key, which is that key followed by a zero byte.
+/// A forward cursor that skips the damaged blocks of a sorted run. The cursor reports the last key of each damaged
+/// block, and continues at the next possible key, which is the reported key followed by a zero byte.
 /// </summary>
 internal sealed class DamageSkippingCursor(
     ImmutableArray<TableFile> tables, BlockUse use, KeyRanges rangeTombstones, Action<byte[]> onBlockSkipped)

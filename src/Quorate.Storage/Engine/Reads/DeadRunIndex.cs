@@ -17,7 +17,7 @@ internal sealed class DeadRunIndex(Func<ulong> writerSequence)
     private const int MaxRevalidationSteps = 10_000; // About a millisecond.
     private const int MaxUnusedPeriods = 6;
 
-    private readonly object _gate = new(); // Guards the reports.
+    private readonly object _gate = new(); // Guards _reports, _reportBytes and changes to _sharedRuns.
     private readonly Prng _random = new(1);
     private readonly Prng _reportRandom = new(2);
     private List<(KeyRange Run, ulong Sequence)>? _reports;
@@ -31,14 +31,15 @@ internal sealed class DeadRunIndex(Func<ulong> writerSequence)
     /// <summary>The number of steps over deleted rows so far. Concurrent updates may be lost.</summary>
     public long Skips { get; private set; }
 
-    /// <summary>Counts steps over deleted rows. Any thread may call it.</summary>
+    /// <summary>Counts steps over deleted rows. May be called on any thread.</summary>
     public void CountSkips(int steps) => Skips += steps;
 
-    /// <summary>Records that a cursor has used the runs. Any thread may call it.</summary>
+    /// <summary>Records that a cursor has used the runs. May be called on any thread.</summary>
     public void MarkUsed() => _unusedPeriods = 0;
 
     /// <summary>
-    /// Called periodically. Drops all runs if none was used for several periods, because they slow down each put.
+    /// Drops all runs if no run was used during the last several calls of this method, because the runs slow down each
+    /// put. <see cref="StorageEngine.CheckForGarbage"/> calls this method periodically.
     /// </summary>
     public void DropIfUnused()
     {
@@ -58,12 +59,14 @@ internal sealed class DeadRunIndex(Func<ulong> writerSequence)
         if (!AreConsecutiveKeys(key, run.Upper)) { Insert(new([.. key, 0], run.Upper)); }
     }
 
-    /// <summary>Returns the end of the run that contains the key, or else the key.</summary>
+    /// <summary>
+    /// Returns the upper bound of the run that contains the key, or the key itself if no run contains it.
+    /// </summary>
     public ReadOnlySpan<byte> EndOfRun(ReadOnlySpan<byte> key) =>
         DeadRunTree.Find(Runs, key, out _, out _) is { } found ? found.Run.Upper : key;
 
     /// <summary>
-    /// Records a range that has no live row as of a sequence number. Views may call it on any thread.
+    /// Records a range that has no live row as of a sequence number. Read views may call this method on any thread.
     /// </summary>
     public void ReportRun(KeyRange run, ulong sequence, DeadRunHints hints)
     {
@@ -88,7 +91,8 @@ internal sealed class DeadRunIndex(Func<ulong> writerSequence)
         _sharedRuns is { } shared && shared.Sequence == sequence && !hints.IsWriter ? shared.Runs : hints.Runs;
 
     /// <summary>
-    /// Adds the reported runs. If there were writes after a report's sequence number, it scans that run again.
+    /// Adds the reported runs to the index. If the engine was written after a report's sequence number, the reported
+    /// range is scanned again to verify it.
     /// </summary>
     public void ApplyReports(ReadState state)
     {
@@ -106,12 +110,14 @@ internal sealed class DeadRunIndex(Func<ulong> writerSequence)
         }
     }
 
-    // True if the keys differ only by 1 in their last byte. No run is kept between such keys. Otherwise, writing
-    // sequential keys into a run would leave a useless run between every two rows, and slow down cursors.
+    // True if the keys are equal except that the last byte of high is greater by 1. No run is kept between such keys.
+    // Otherwise, writing sequential keys into a run would leave a useless run between every two rows, which would slow
+    // down cursors.
     private static bool AreConsecutiveKeys(ReadOnlySpan<byte> low, ReadOnlySpan<byte> high) =>
         !low.IsEmpty && low.Length == high.Length && low[^1] + 1 == high[^1] && low[..^1].SequenceEqual(high[..^1]);
 
-    // The caller holds _gate. If the reports are full, the next reader reports the run again.
+    // The caller holds _gate. If the report queue is full, the report is dropped, and a later reader reports the run
+    // again.
     private bool TryQueueReport(KeyRange run, ulong sequence)
     {
         if (_reportBytes >= MaxBytes) { return false; }
@@ -120,7 +126,8 @@ internal sealed class DeadRunIndex(Func<ulong> writerSequence)
         return true;
     }
 
-    // Adds the parts of a range that are dead now. Returns the part left unchecked when the steps ran out.
+    // Adds the parts of a range that still have no live row. Returns the part that was not checked because the step
+    // budget ran out, or null.
     private KeyRange? Revalidate(ReadState state, KeyRange range, ref int stepBudget)
     {
         MergingCursor rows = state.OpenCursor(writerSequence(), range.Lower, range.Upper, Runs);
@@ -146,7 +153,7 @@ internal sealed class DeadRunIndex(Func<ulong> writerSequence)
         }
         catch (Exception failure) when (failure is DiskException or CorruptFileException)
         {
-            // The reader that needs the file reports the failure.
+            // The error is ignored here. A reader that needs the file will report it.
         }
         finally
         {
@@ -169,9 +176,11 @@ internal sealed class DeadRunIndex(Func<ulong> writerSequence)
         if (Runs?.Bytes > MaxBytes) { Runs = null; }
     }
 
-    // The runs that views at one sequence number share until the writer applies their reports.
+    // The runs that read views with the same sequence number share until the writer applies their reports.
     private sealed record SharedRuns(ulong Sequence, DeadRunTree? Runs);
 }
 
-/// <summary>The dead runs as of a reader's sequence number, and where the reader reports others.</summary>
+/// <summary>
+/// The dead runs that are known as of a reader's sequence number, and the index to which the reader reports new runs.
+/// </summary>
 internal readonly record struct DeadRunHints(DeadRunIndex? Index, DeadRunTree? Runs, bool IsWriter = false);

@@ -6,7 +6,7 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 internal sealed class DeadRunTree(KeyRange run, ulong priority, DeadRunTree? left, DeadRunTree? right)
 {
-    private const int NodeBytes = 128; // A node and the headers of its two keys.
+    private const int NodeBytes = 128; // The estimated memory of a tree node and of the array headers of its two keys.
 
     private readonly ulong _priority = priority;
     private readonly DeadRunTree? _left = left;
@@ -14,12 +14,15 @@ internal sealed class DeadRunTree(KeyRange run, ulong priority, DeadRunTree? lef
 
     public KeyRange Run { get; } = run;
 
-    /// <summary>The memory of the whole tree.</summary>
+    /// <summary>The estimated memory of the subtree that is rooted at this node.</summary>
     public long Bytes { get; } = BytesOf(run) + (left?.Bytes ?? 0) + (right?.Bytes ?? 0);
 
     public static long BytesOf(KeyRange run) => (long)NodeBytes + run.Lower.Length + run.Upper.Length;
 
-    /// <summary>Returns the run that contains the key. If there is none, returns null and the runs around it.</summary>
+    /// <summary>
+    /// Returns the node whose run contains the key. If there is no such node, returns null and sets before and after to
+    /// the neighboring nodes.
+    /// </summary>
     public static DeadRunTree? Find(
         DeadRunTree? tree, ReadOnlySpan<byte> key, out DeadRunTree? before, out DeadRunTree? after)
     {
@@ -97,7 +100,8 @@ internal sealed class DeadRunTree(KeyRange run, ulong priority, DeadRunTree? lef
 /// </summary>
 internal sealed class DeadRunCursor(DeadRunTree runs) : SourceCursor
 {
-    private bool _isInGap; // The last key lay between these two runs, and the next key probably does too.
+    // True if the previous key lay between the runs _before and _after. The next key probably lies there too.
+    private bool _isInGap;
     private DeadRunTree? _before;
     private DeadRunTree? _after;
 

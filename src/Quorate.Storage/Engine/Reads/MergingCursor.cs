@@ -8,11 +8,12 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 /// <param name="sources">The sources, newest first.</param>
 /// <param name="stopsAtCovered">
-/// True to stop at covered records too. The caller then skips them with <see cref="TrySkipDeleted"/>.
+/// True to stop also at records that a range tombstone covers. The caller then skips those records with
+/// <see cref="TrySkipDeleted"/>.
 /// </param>
 internal sealed class MergingCursor(SourceCursor[] sources, bool stopsAtCovered = false) : SourceCursor
 {
-    // The newest source with range tombstones, or -1.
+    // The index of the newest source that has range tombstones, or -1.
     private readonly int _firstWithRangeTombstones =
         Array.FindIndex(sources, static source => source.HasRangeTombstones);
     private ByteWriter? _key;
@@ -37,10 +38,10 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool stopsAtCovered 
 
     public override ulong ValueHash => sources[_current].ValueHash;
 
-    // True if the current record comes from the last source, so no other source has its key.
+    // True if the current record comes from the oldest source, which implies that no other source has its key.
     public bool IsFromOldestSource => _current == sources.Length - 1;
 
-    // False if no newer source has range tombstones, so that none can cover the current record.
+    // False if no newer source has range tombstones, in which case the current record cannot be covered.
     public bool MayBeCovered => _firstWithRangeTombstones >= 0 && _current > _firstWithRangeTombstones;
 
     public override void SeekFirst()
@@ -75,7 +76,8 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool stopsAtCovered 
     {
         if (!_isForward)
         {
-            // The other sources are before the key. If a seek finds the key itself, the loop below skips it.
+            // The other sources are positioned before the current key. If a seek lands on that key, the loop below
+            // skips it.
             ReadOnlySpan<byte> key = CopyKey();
             for (int i = 0; i < sources.Length; i++)
             {
@@ -147,9 +149,9 @@ internal sealed class MergingCursor(SourceCursor[] sources, bool stopsAtCovered 
         return _key.Written;
     }
 
-    // The fast path of Next. With ascending keys, as in a queue, one source supplies many consecutive records, and each
-    // is compared only with the second smallest source. Returns false, and does not move, if another source has the
-    // current key.
+    // The fast path of Next. When keys are written in ascending order, as in a queue, one source supplies many
+    // consecutive records, and each record is compared only with the key of the runner-up source. Returns false, and
+    // does not move, if another source has the current key.
     private bool TryNextInSameSource()
     {
         SourceCursor current = sources[_current];

@@ -8,10 +8,11 @@ namespace Quorate.Storage.Engine;
 /// filter. One thread uses it at a time, and it reuses its buffers.
 /// </summary>
 /// <remarks>
-/// A returned value points into its block, which the reader pins until <see cref="Release"/>. Once it has pinned the
-/// maximum number of blocks it copies values instead, which bounds the memory pinned outside the cache. A separated
-/// value is stored in a value file (a blob file). Its head is its length and the leading bytes, if any, that the table
-/// keeps. For any other value, the head is the whole value.
+/// A returned value points into its block, which the reader pins until <see cref="Release"/>. After the reader has
+/// pinned the maximum number of blocks, it copies values instead, which bounds the memory pinned outside the cache. A
+/// separated value is a value that is stored in a value file (a blob file). The head of a separated value consists of
+/// the value's length and the leading bytes, if any, that the table keeps. For any other value, the head is the whole
+/// value.
 /// </remarks>
 internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool isWriterThread = false)
 {
@@ -29,9 +30,10 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
     private TableFile? _pointerTable; // The table of the last record found, if its value is separated and not read yet.
     private ValuePointer _pointer;
     private readonly ByteWriter _headKey = new(); // The key of the last lookup, if it returned only a head.
-    private (ReadState? State, ulong Sequence) _headSnapshot; // The snapshot that this lookup used.
+    private (ReadState? State, ulong Sequence) _headSnapshot; // The snapshot that the lookup of _headKey used.
 
-    // Positive while callers read over a quarter of the separated values that they find. It enables value prefetching.
+    // Positive while callers read more than a quarter of the separated values that they find. Values are prefetched
+    // only while the score is positive.
     private int _valueReadScore = MaxValueReadScore;
     private readonly ulong[] _prefetchedHashes = new ulong[MaxPrefetched]; // The hashes of keys that were prefetched.
     private int _prefetchedCount;
@@ -59,7 +61,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
     public bool TryGet(
         ReadState state, ulong sequence, RecordCache? recordCache, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        // A caller that has just seen the head needs no second lookup.
+        // If the previous lookup returned the head of this key's value, the key does not have to be looked up again.
         if (_headSnapshot != (state, sequence) || !key.SequenceEqual(_headKey.Written))
         {
             bool exists = TryGetHead(state, sequence, recordCache, key, out ValueHead head);
@@ -72,7 +74,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         return true;
     }
 
-    // Tries the record cache first, and adds to it what it finds in other sources.
+    // Looks in the record cache first. A whole value that is found in a memtable or table is added to that cache.
     public bool TryGetHead(
         ReadState state, ulong sequence, RecordCache? recordCache, ReadOnlySpan<byte> key, out ValueHead head)
     {
@@ -81,7 +83,8 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         ulong hash = 0;
         if (recordCache is not null)
         {
-            // The buckets that Prefetch requested have arrived by now, so the records can be prefetched.
+            // The buckets that Prefetch requested should be in the CPU cache by now, so their records can be
+            // prefetched.
             foreach (ulong next in _prefetchedHashes.AsSpan(0, _prefetchedCount)) { recordCache.PrefetchRecord(next); }
             _prefetchedCount = 0;
             hash = RecordCache.HashOf(key);
@@ -129,7 +132,7 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         return false;
     }
 
-    // Finds the first live key that has the prefix and is not less than from.
+    // Finds the first live key that has the prefix and is greater than or equal to the key "from".
     public bool TryGetFirstHead(
         IStoreReader store, ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
         out ReadOnlySpan<byte> key, out ValueHead head)
@@ -158,8 +161,8 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         return TryFindFirstByCursor(store, prefix, from, out key, out head);
     }
 
-    // Starts an asynchronous read of the block in the newest run that may have the prefix. Callers look up either a
-    // whole key or the newest version of one, so that run nearly always has the answer.
+    // Starts an asynchronous read of the relevant block in the newest sorted run that may contain the prefix. Callers
+    // look up either an exact key or the newest MVCC version of a key, so that run nearly always has the result.
     public unsafe void PrefetchFor(ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from)
     {
         ulong hash = BloomFilter.Hash(prefix);
@@ -291,10 +294,11 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
         return value;
     }
 
-    // Finds the first record at or after a key, which may be a tombstone. Of equal keys, the newest source wins. A
-    // state machine with MVCC stores each version as its own key, with a common prefix and a logical write time. The
-    // versions may lie in many files, and the newest file need not have the newest version. A file is therefore skipped
-    // by age only if all its keys have an earlier write time than the key already found.
+    // Finds the first record at or after the key "from". The record may be a tombstone. If several sources have the
+    // same key, the newest source wins. A state machine with MVCC stores each version as a separate key, with a common
+    // prefix and a logical write time. The versions may lie in many files, and the newest file need not have the newest
+    // version. A file is therefore skipped because of its age only if all its keys have an earlier write time than the
+    // key already found.
     private unsafe bool TryFindFirst(
         ReadState state, ulong sequence, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
         out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value, out bool isTombstone)
@@ -355,13 +359,13 @@ internal sealed class PointReader(EngineKeys keys, ReadCounter? counter, bool is
 }
 
 /// <summary>
-/// Pools of point readers and views, so that a point read allocates nothing. It also gives views access to the engine's
-/// shared state.
+/// Pools point readers and read views, so that a point read allocates nothing. This class also gives read views access
+/// to the engine's shared state.
 /// </summary>
 internal sealed class ReadPools(EngineContext context)
 {
     private const int MaxPooledReaders = 32; // More than the number of threads that read at once.
-    private const int MaxPooledViews = 1024; // Many views may be queued for reading, and a pooled one is small.
+    private const int MaxPooledViews = 1024; // Many views may be queued for reading, and a pooled view is small.
 
     private readonly Stack<PointReader> _freeReaders = new();
     private readonly Stack<ReadView> _freeViews = new();

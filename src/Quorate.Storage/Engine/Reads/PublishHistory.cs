@@ -3,9 +3,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Maps recent applied Raft indexes to the engine's sequence numbers. It has an item for each
-/// <see cref="StorageEngine.Publish"/> that made new writes visible to readers. Sequence numbers differ between
-/// replicas, so readers identify a point in time by its log index. Thread-safe.
+/// Maps recently applied Raft indexes to the engine's sequence numbers. The history has an item for each of the latest
+/// calls of <see cref="StorageEngine.Publish"/> that made new writes visible to readers. Sequence numbers differ
+/// between replicas, so readers identify a point in time by its log index. Thread-safe.
 /// </summary>
 internal sealed class PublishHistory
 {
@@ -24,9 +24,9 @@ internal sealed class PublishHistory
         }
     }
 
-    // Returns a sequence number below those of all writes by entries after the given index, or null if the history is
-    // too short. A publish at index N can already include some writes of entry N + 1, so this uses the last publish at
-    // a lower index.
+    // Returns a sequence number that is lower than that of every write by the log entries after the given index, or
+    // null if the history is too short. A publish at index N can already include some writes of entry N + 1, so this
+    // method uses the last publish at a lower index.
     public ulong? SequenceBefore(LogIndex index)
     {
         using (LockScope.Enter(_gate))
@@ -41,7 +41,7 @@ internal sealed class PublishHistory
         return null;
     }
 
-    // Keeps only the last publish.
+    // Discards all items except the most recent.
     public void TrimToLatest()
     {
         using (LockScope.Enter(_gate))

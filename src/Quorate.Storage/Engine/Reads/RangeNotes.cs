@@ -1,10 +1,10 @@
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Caches a 128-bit value (a note) for each key range, until that range is written. Backups store the hash of each
-/// range here through <see cref="Core.IReadView.CacheRangeDigests"/>, to avoid reading unchanged ranges again. Flushes
-/// record the last write to each range, and readers search the memtables for later ones, so the write path does no
-/// extra work. Thread-safe.
+/// Caches a 128-bit digest (called a note here) for each key range, until that range is written. Backups store the hash
+/// of each range through <see cref="Core.IReadView.CacheRangeDigests"/>, to avoid reading unchanged ranges again.
+/// Flushes record the last write to each range, and readers search the memtables for later writes, so the write path
+/// does no extra work. Thread-safe.
 /// </summary>
 internal sealed class RangeNotes
 {
@@ -25,8 +25,8 @@ internal sealed class RangeNotes
         using (LockScope.Enter(_gate)) { _flushedWrites.Add(writes); }
     }
 
-    // Replaces all notes with those that a view has computed at this sequence number. Each range ends where the next
-    // begins.
+    // Replaces all digests with the digests that a read view has computed at the given sequence number. Each range ends
+    // where the next range begins.
     public void Store(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges, ulong sequence)
     {
         var flushed = new RangeWriteTracker([.. ranges.Select(static range => range.Lower)]);
@@ -38,8 +38,9 @@ internal sealed class RangeNotes
         }
     }
 
-    // Returns the note of exactly this range, or null if there is none or the range may have been written since. Each
-    // write that the view shows is in one of its memtables, or was flushed before the view was opened.
+    // Returns the digest of exactly this range, or null if no digest is cached or the range may have been written since
+    // the digest was computed. Each write that is visible to the calling read view either is in one of the view's
+    // memtables, or was flushed before the view was opened.
     public UInt128? Find(ReadState state, ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         UInt128 note;
@@ -69,7 +70,9 @@ internal sealed class RangeNotes
 /// <summary>
 /// Divides the key space into ranges, and keeps an upper bound on the sequence numbers of each range's writes.
 /// </summary>
-/// <param name="lowerBounds">The first key of each range, in ascending order. The first one is empty.</param>
+/// <param name="lowerBounds">
+/// The inclusive lower bound of each range, in ascending order. The first bound is the empty key.
+/// </param>
 internal sealed class RangeWriteTracker(byte[][] lowerBounds)
 {
     private readonly ulong[] _sequences = new ulong[lowerBounds.Length];
@@ -79,7 +82,7 @@ internal sealed class RangeWriteTracker(byte[][] lowerBounds)
 
     public ulong this[int range] => _sequences[range];
 
-    // Empty for the last range.
+    // Returns the exclusive upper bound of a range, or an empty span for the last range.
     public ReadOnlySpan<byte> UpperBoundOf(int range) => range + 1 < lowerBounds.Length ? lowerBounds[range + 1] : [];
 
     public int IndexOf(ReadOnlySpan<byte> key)
@@ -94,7 +97,7 @@ internal sealed class RangeWriteTracker(byte[][] lowerBounds)
         return low;
     }
 
-    // The keys must ascend.
+    // Records a write to a key. Successive calls must pass their keys in ascending order.
     public void Add(ReadOnlySpan<byte> key, ulong sequence)
     {
         while (_current + 1 < lowerBounds.Length && key.SequenceCompareTo(lowerBounds[_current + 1]) >= 0)
@@ -114,7 +117,7 @@ internal sealed class RangeWriteTracker(byte[][] lowerBounds)
         }
     }
 
-    // Merges another tracker, whose ranges may differ from these.
+    // Merges another tracker into this tracker. The two trackers may have different ranges.
     public void Add(RangeWriteTracker other)
     {
         for (int index = 0; index < other.LowerBounds.Length; index++)

@@ -10,7 +10,7 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 internal sealed class ReadState : RefCounted
 {
-    // Acquires its own references.
+    // Acquires its own reference to each memtable and to the table set.
     public ReadState(MemTable active, ImmutableArray<MemTable> immutable, TableSet tables)
     {
         MemTables = immutable.Insert(0, active);
@@ -31,9 +31,9 @@ internal sealed class ReadState : RefCounted
 
     public TableSet Tables { get; }
 
-    // Opens a cursor as of a sequence number. It also stops at tombstones and at rows covered by range tombstones,
-    // which the caller must skip. It may ignore range tombstones outside the bounds. Dead runs are key ranges known to
-    // have no live row, which it treats like range tombstones.
+    // Opens a cursor as of a sequence number. The cursor also stops at tombstones and at rows covered by range
+    // tombstones, which the caller must skip. The cursor may ignore range tombstones outside the bounds. Dead runs are
+    // key ranges that are known to have no live row; the cursor treats them like range tombstones.
     public MergingCursor OpenCursor(
         ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, DeadRunTree? deadRuns,
         BlockUse use = BlockUse.Scan, Action<byte[]>? onBlockSkipped = null)
@@ -123,7 +123,9 @@ internal sealed class ReadView(ReadPools pools) : IReadView
 
     private PointReader Reader => _reader ??= pools.RentReader();
 
-    /// <summary>Points the view at a state, and takes over the caller's reference.</summary>
+    /// <summary>
+    /// Initializes the view with a state, and takes ownership of the caller's reference to that state.
+    /// </summary>
     public ReadView Open(
         ReadState state, ulong sequence, LogIndex applied, RecordCache? recordCache = null,
         DeadRunHints deadRunHints = default)
@@ -180,8 +182,8 @@ internal sealed class ReadView(ReadPools pools) : IReadView
     public UInt128? FindRangeDigest(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
         pools.Notes.Find(State, _sequence, lower, upper);
 
-    // Returns false only if the range certainly was not written after the log entry. Files have no sequence numbers, so
-    // that can be known only while the memtables still have all writes since that entry.
+    // Returns false only if it is certain that the range was not written after the given log entry. Files store no
+    // sequence numbers, so this can be certain only while the memtables still contain all writes since that entry.
     public bool MayHaveWritten(LogIndex after, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         if (after >= AppliedIndex) { return after > AppliedIndex; }
@@ -212,7 +214,7 @@ internal sealed class ReadView(ReadPools pools) : IReadView
 
     public void Recycle()
     {
-        if (_state is null) { return; } // It was disposed, and may be in the pool already.
+        if (_state is null) { return; } // The view was already disposed, and may already be in the pool.
         Dispose();
         pools.Return(this);
     }

@@ -11,10 +11,10 @@ namespace Quorate.Storage.Engine;
 /// adjusts the cache's size to the miss rate.
 /// </summary>
 /// <remarks>
-/// Each key hashes to a stripe, which stores the sequence number of the last write to any of its keys. A
-/// record is valid only if it was read at or after that write, and only for views (read snapshots) that include the
-/// write. A view therefore never gets a newer or older value than its own, and the writer needs no lock. Records are
-/// appended to a ring buffer that overwrites the oldest, so nothing is allocated or moved.
+/// Each key hashes to a stripe, which stores the sequence number of the last write to any key of that stripe. A cached
+/// record is valid only if it was read at or after that write, and only for views (read snapshots) that include that
+/// write. A view therefore always gets the value that belongs to its snapshot, and the writer needs no lock. Records
+/// are appended to a ring buffer, where they overwrite the oldest records, so nothing is allocated or moved.
 /// </remarks>
 internal sealed class RecordCache
 {
@@ -24,8 +24,8 @@ internal sealed class RecordCache
     private const int LineBytes = 64; // A CPU cache line.
     private const int Ways = 8;       // Slots per bucket, which fill one cache line.
 
-    // Ring bytes per slot. The slots outnumber the records about two to one, so a slot outlives its record in the ring.
-    // That reveals the misses that a larger ring would avoid.
+    // Ring buffer bytes per slot. There are about twice as many slots as records, so a slot still exists after its
+    // record has been overwritten. A lookup that finds such a slot is a miss that a larger ring would have avoided.
     private const int BytesPerSlot = 64;
     private const int BytesPerStripe = 256; // Ring bytes per stripe. The stripes should stay in the CPU cache.
     private const int PrefixBytes = 4; // The leading bytes of a key, which identify the type of row.
@@ -33,11 +33,13 @@ internal sealed class RecordCache
     private readonly Partition[] _partitions = new Partition[PartitionCount];
     private readonly ulong[] _lastWriteByStripe; // For each stripe, the sequence number of the last write.
 
-    // By a hash of a key's first bytes: the sequence number of the last range deletion.
+    // The sequence number of the last range deletion, indexed by a hash of the key's leading bytes.
     private readonly ulong[] _lastRangeDeleteByPrefix = new ulong[256];
-    private ulong _minSequence; // Older views and records are not served.
+    private ulong _minSequence; // The cache ignores views and records with a lower sequence number.
 
-    /// <param name="bytes">The capacity for records, a power of two. Slots and stripes take a sixth more.</param>
+    /// <param name="bytes">
+    /// The capacity for records, a power of two. Slots and stripes need about one sixth of this size in addition.
+    /// </param>
     /// <param name="sequence">The sequence number of the engine's last write.</param>
     public RecordCache(long bytes, ulong sequence)
     {
@@ -69,8 +71,8 @@ internal sealed class RecordCache
     public void Invalidate(ulong hash, ulong sequence) => _lastWriteByStripe[StripeOf(hash)] = sequence;
 
     /// <summary>
-    /// Invalidates a deleted range. If its bounds share their first four bytes, this affects the keys whose first bytes
-    /// hash alike. Otherwise it affects all keys.
+    /// Invalidates a deleted range. If the range's bounds share their first four bytes, only the keys whose leading
+    /// bytes have the same hash as those bytes are invalidated. Otherwise all keys are invalidated.
     /// </summary>
     public void InvalidateRange(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
     {
@@ -90,8 +92,8 @@ internal sealed class RecordCache
         Partition partition = _partitions[hash >> 60];
         using (LockScope.Enter(partition))
         {
-            // The stripe is read under the lock. A reader that added a newer record had seen its write, so this thread
-            // sees that write too.
+            // The stripe is read under the lock. A reader that added a newer version of the record had already seen the
+            // write of that version, so the lock makes that write's stripe update visible to this thread too.
             ulong lastWrite = LastWrite(hash, key);
             if (partition.TryFind(hash, key, lastWrite, out ulong readSequence, out ReadOnlySpan<byte> found)
                 && lastWrite <= readSequence && lastWrite <= sequence)
@@ -124,7 +126,7 @@ internal sealed class RecordCache
         Prefetch(ref _lastWriteByStripe[StripeOf(hash)]);
         Span<ulong> slots = _partitions[hash >> 60].BucketOf(hash);
         Prefetch(ref slots[0]);
-        Prefetch(ref slots[^1]); // An array is not aligned to cache lines.
+        Prefetch(ref slots[^1]); // The array is not aligned to cache lines, so a bucket may span two lines.
     }
 
     /// <summary>
@@ -149,7 +151,8 @@ internal sealed class RecordCache
         if (Sse.IsSupported) { Sse.Prefetch0(Unsafe.AsPointer(ref location)); }
     }
 
-    // Returns the key's index in _lastRangeDeleteByPrefix. A shorter key cannot lie in a range that is recorded there.
+    // Returns the key's index in _lastRangeDeleteByPrefix. A key that is shorter than PrefixBytes cannot lie in a range
+    // that is recorded there, so any index is safe for it.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int PrefixIndexOf(
         ReadOnlySpan<byte> key) => key.Length < PrefixBytes ? 0 : key[0] ^ key[PrefixBytes - 1];
@@ -161,8 +164,9 @@ internal sealed class RecordCache
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int StripeOf(ulong hash) => (int)(hash & (ulong)(_lastWriteByStripe.Length - 1));
 
-    // Record: RecordHeader | key | value, aligned to 8 bytes. Slot: tag (24 bits) | the record's position in units of 8
-    // bytes, counted from the start, without wrapping around.
+    // Record layout: RecordHeader | key | value, aligned to 8 bytes.
+    // Slot layout: tag (24 bits) | the record's logical position in units of 8 bytes. A logical position counts all
+    // bytes that were ever appended, and does not wrap around with the ring.
     private sealed class Partition(int bytes)
     {
         private const int TagShift = 40;
@@ -172,9 +176,12 @@ internal sealed class RecordCache
         private readonly byte[] _ring = ByteArrays.AllocateUninitialized(bytes); // Unwritten pages take no memory.
         private readonly ulong[] _slots = new ulong[bytes / BytesPerSlot];
 
-        // For each 1/16 of the ring, over the last four passes: an upper bound on the ReadSequence of its records.
+        // For each sector (1/16 of the ring) of the last four passes around the ring: an upper bound on the
+        // ReadSequence of the sector's records.
         private readonly ulong[] _maxReadSequences = new ulong[4 * SectorsPerRing];
-        private long _end = 8; // The position of the next record. 0 means an empty slot.
+
+        // The logical position of the next record. It starts above 0, because a slot value of 0 means an empty slot.
+        private long _end = 8;
         private int _lookups;
         private int _avoidableMisses;
         private int _added;
@@ -236,7 +243,7 @@ internal sealed class RecordCache
 
         public void Add(ulong hash, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ulong readSequence)
         {
-            if ((ulong)_end >> 3 > PositionMask) // The position overflows after terabytes.
+            if ((ulong)_end >> 3 > PositionMask) // The position field overflows after 8 TiB of appended records.
             {
                 Array.Clear(_slots);
                 _end = 8;
@@ -255,7 +262,7 @@ internal sealed class RecordCache
             key.CopyTo(record[RecordHeader.Bytes..]);
             value.CopyTo(record[(RecordHeader.Bytes + key.Length)..]);
 
-            // Reuse the key's slot, or else that of the oldest record.
+            // Reuse the key's slot, or else the slot of the bucket's oldest record.
             ulong tag = TagOf(hash);
             Span<ulong> slots = BucketOf(hash);
             int victim = 0;
@@ -299,7 +306,7 @@ internal sealed class RecordCache
 }
 
 /// <summary>
-/// A reusable buffer for the values that a reader has copied. They are valid until the reader is released.
+/// A reusable buffer for the values that a reader has copied. The copies are valid until the reader is released.
 /// </summary>
 internal sealed class ValueCopyBuffer
 {

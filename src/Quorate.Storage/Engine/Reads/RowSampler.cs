@@ -12,10 +12,11 @@ public static class RowSampler
     private const int TargetSampleCount = 1024;
 
     /// <summary>
-    /// Reports sampled keys, each with the bytes that it represents. Overwritten rows count until a compaction drops
-    /// them, but rows covered by range tombstones do not count. It reads files, so call it on a background thread.
+    /// Reports sampled keys, each with the number of bytes that the key represents. Overwritten rows count until a
+    /// compaction drops them, but rows covered by range tombstones do not count. This method reads files, so call it on
+    /// a background thread.
     /// </summary>
-    /// <param name="view">From <see cref="StorageEngine.OpenReadView"/>.</param>
+    /// <param name="view">A view returned by <see cref="StorageEngine.OpenReadView"/>.</param>
     /// <param name="onSample">Receives the keys.</param>
     public static void Sample(IReadView view, KeySampleCallback onSample)
     {
@@ -78,8 +79,9 @@ public static class RowSampler
             cursor.Release();
         }
 
-        // The block represents this many bytes of the table, which are attributed to its first key. A key whose value
-        // is in a separate value file also gets that value's size, scaled by the same sampling factor.
+        // The current block represents the given number of bytes of the table, and those bytes are attributed to the
+        // block's first key. A key whose value is in a value file is also attributed that value's size, scaled by the
+        // same sampling factor.
         void ReportBlock(long bytes)
         {
             long blockLength = cursor.Block.StoredLength;

@@ -114,8 +114,9 @@ internal sealed class StoreCursor : ICursor
         return _isValid;
     }
 
-    // Advances to the next live row. If that takes many steps, it reports the skipped key range to the DeadRunIndex, so
-    // that later cursors can seek past it. The range includes the first key visited and excludes the last.
+    // Advances to the next live row. If that takes many steps, this method reports the skipped key range to the
+    // DeadRunIndex, so that later cursors can seek past the range. The range includes the first key visited and
+    // excludes the last key visited.
     private void SkipDeletedRows(bool isForward, int skips)
     {
         _isValid = IsWithinBounds(isForward);

@@ -11,7 +11,8 @@ internal sealed class SuspendedReads
     private ulong _sequence;
 
     /// <summary>
-    /// Pins the state that the command has read. Releases earlier states if the command has written since.
+    /// Pins the state from which the command has read. Releases the previously pinned states if the command has written
+    /// since the previous call.
     /// </summary>
     public void Pin(ReadState state, ulong sequence)
     {
