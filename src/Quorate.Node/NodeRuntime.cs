@@ -538,8 +538,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
     /// <summary>Returns when log entries reached each stage on this node.</summary>
     /// <param name="entries">
-    /// The entries to look up. After the first call for a shard, the shard retains the timestamps of more entries:
-    /// about the last half second if the shard is busy.
+    /// The entries to look up. After the first call for a shard, the shard retains the timestamps of its last 4,096
+    /// entries.
     /// </param>
     /// <exception cref="OperationCanceledException">The node stopped before the call ran.</exception>
     public async Task<ImmutableArray<EntryTimestamps>> EntryTimestampsAsync(

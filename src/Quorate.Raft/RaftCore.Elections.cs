@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Raft;
 
-/// <summary>Elections (Raft paper, 5.2 and 5.4.1; thesis, 3.10, 4.2.3 and 9.6).</summary>
+/// <summary>Elections (Raft paper, 5.2 and 5.4.1; Ongaro's Raft thesis, 3.10, 4.2.3 and 9.6).</summary>
 public sealed partial class RaftCore
 {
     private readonly SortedDictionary<ReplicaId, bool> _votes = []; // The votes received in the current election.
@@ -13,8 +13,8 @@ public sealed partial class RaftCore
     private bool _isPinned;
 
     /// <summary>
-    /// While true, the replica starts no election except through <see cref="ForceMembership"/>. It still votes and
-    /// follows.
+    /// While true, the replica starts no election except through <see cref="ForceMembership"/>. The replica still
+    /// votes, and still accepts entries from a leader.
     /// </summary>
     public bool IsCampaignDisabled { get; set; }
 
@@ -42,14 +42,14 @@ public sealed partial class RaftCore
     public bool IsPinned => _isPinned && _role == Role.Leader;
 
     /// <summary>
-    /// The known leader. If there is none, but a leadership transfer has started an election less than one election
-    /// timeout ago, the target of that transfer. Otherwise none.
+    /// The known leader. If no leader is known, but a leadership transfer started an election less than one election
+    /// timeout ago, this is the target of that transfer. Otherwise it is <see cref="ReplicaId.None"/>.
     /// </summary>
     public ReplicaId ExpectedLeader =>
         _leader.IsNone && _electionElapsed < _options.ElectionTicks ? _successor : _leader;
 
     /// <summary>
-    /// Transfers leadership, and marks the new leader as pinned (<see cref="IsPinned"/>). Call it on the leader.
+    /// Transfers leadership, and marks the new leader as pinned (<see cref="IsPinned"/>). Must be called on the leader.
     /// </summary>
     /// <param name="to">A voter, which may be the leader itself.</param>
     public void PinLeadership(ReplicaId to)
@@ -63,7 +63,7 @@ public sealed partial class RaftCore
     /// Transfers leadership to another voter (thesis, 3.10). The leader aborts the transfer after one election timeout.
     /// A follower forwards the request to its leader.
     /// </summary>
-    /// <param name="to">The target. The call has no effect if that is the leader or not a voter.</param>
+    /// <param name="to">The target. The call has no effect if the target is the leader or is not a voter.</param>
     public void TransferLeadership(ReplicaId to)
     {
         if (_role != Role.Leader)
@@ -85,21 +85,22 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// True if this replica may start an election. It must be a voter, and <see cref="IsCampaignDisabled"/> must be
-    /// false. A received snapshot must be durable, because a crash could lose it. Committed membership changes, and any
-    /// change from <see cref="ForceMembership"/>, must be applied, or the replica would count an outdated quorum. After
-    /// a restart, it must have finished asking the other voters what its disk may have lost (the recall). Its log must
-    /// also reach the most up-to-date position that they reported (the vote floor). See Recall.md.
+    /// True if this replica may start an election. The replica must be a voter, and <see cref="IsCampaignDisabled"/>
+    /// must be false. A received snapshot must be durable, because a crash could otherwise lose the snapshot. Committed
+    /// membership changes, and any change from <see cref="ForceMembership"/>, must be applied, because the replica
+    /// would otherwise count an outdated quorum. After a restart, the replica must have finished asking the other
+    /// voters what its disk may have lost (the recall). Its log must also reach the most up-to-date position that those
+    /// voters reported (the vote floor). See Recall.md.
     /// </summary>
     private bool MayCampaign =>
         _membership.IsVoter(_id) && _log.Durable >= _log.Compacted.Index && !HasUnappliedMembership &&
         !IsRecalling && IsAsUpToDate(_log.Last, _voteFloor) && !IsCampaignDisabled && !HasForcedChangeAfter(_applied);
 
     /// <summary>
-    /// True if CheckQuorum is enabled, and this replica is the leader or has heard from it within the minimum election
-    /// timeout. This is what etcd calls being "in lease". The replica then grants no vote and adopts no candidate's
-    /// term, except in a leadership transfer or a forced election. A disruptive server thus cannot depose the leader
-    /// (thesis, 4.2.3).
+    /// True if CheckQuorum is enabled, and this replica is the leader or has heard from the leader within the minimum
+    /// election timeout. This is what etcd calls being "in lease". The replica then grants no vote and adopts no
+    /// candidate's term, except in a leadership transfer or a forced election. A disruptive server thus cannot depose
+    /// the leader (thesis, 4.2.3).
     /// </summary>
     private bool IsInLeaderLease =>
         _options.CheckQuorum && !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
@@ -121,7 +122,7 @@ public sealed partial class RaftCore
         _role = Role.Candidate;
         _vote = _id;
 
-        // The candidate counts its own vote only once it is durable. See Persisted.
+        // The candidate counts its own vote only once that vote is durable. See Persisted.
         RequestVotes(_term, isPreVote: false, isTransfer);
     }
 
@@ -144,8 +145,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Handles <see cref="TimeoutNow"/>. The election skips the pre-vote, and voters consider it although they have a
-    /// leader (thesis, 3.10 and 4.2.3).
+    /// Handles <see cref="TimeoutNow"/>. The election skips the pre-vote, and voters consider the vote request even
+    /// though they have a current leader (thesis, 3.10 and 4.2.3).
     /// </summary>
     private void CampaignForTransfer(bool pinsLeader)
     {
@@ -156,8 +157,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Handles a vote or pre-vote request. A learner responds too, because it may have been promoted without knowing
-    /// it.
+    /// Handles a vote or pre-vote request. A learner responds too, because the learner may have been promoted without
+    /// having applied the promotion yet.
     /// </summary>
     private void HandleVoteRequest(RequestVote request)
     {
@@ -189,8 +190,9 @@ public sealed partial class RaftCore
     private LogPosition CommitPosition => new(_commit, _log.TermAt(_commit) ?? throw Invariant.Unreachable(_commit));
 
     /// <summary>
-    /// True if a log that ends at <paramref name="other"/> is at least as up to date as this replica's: its last term
-    /// is higher, or equal with at least the same length (Raft paper, 5.4.1).
+    /// True if a log that ends at <paramref name="other"/> is at least as up to date as this replica's log: the other
+    /// log's last term is higher, or the last terms are equal and the other log is at least as long (Raft paper,
+    /// 5.4.1).
     /// </summary>
     private bool IsUpToDate(LogPosition other) => IsAsUpToDate(other, _log.Last);
 
@@ -213,7 +215,8 @@ public sealed partial class RaftCore
         if (HasUnappliedMembership)
         {
             Probes.OutdatedMembership.Hit();
-            // The candidate asked the voters of an outdated membership. It must apply the change and campaign again.
+            // The candidate asked the voters of an outdated membership. The candidate must apply the change and
+            // campaign again.
             BecomeFollower(_term, ReplicaId.None);
             return;
         }
@@ -229,7 +232,7 @@ public sealed partial class RaftCore
             : Quorum.Tally(_membership, _voteOf);
         if (result == VoteResult.Lost)
         {
-            // The term stays the same, because another candidate may still win it.
+            // The term stays the same, because another candidate may still win this term's election.
             BecomeFollower(_term, ReplicaId.None);
         }
         else if (result == VoteResult.Won && _role == Role.PreCandidate)
@@ -255,12 +258,13 @@ public sealed partial class RaftCore
         _leader = _id;
         RebuildPeers(active: false);
 
-        // Any entry in the log may be a membership change, so the leader proposes none until it has applied them all.
+        // Any entry in the log may be a membership change, so the leader proposes no new membership change until it has
+        // applied all current entries.
         _pendingMembership = _log.LastIndex;
         _uncommittedBytes = _log.BytesBetween(_commit, _log.LastIndex);
 
-        // A no-op entry of the new term. Committing it also commits all earlier entries (Raft paper, 5.4.2 and section
-        // 8).
+        // Append a no-op entry of the new term. Committing the no-op also commits all earlier entries (Raft paper,
+        // 5.4.2 and section 8).
         AppendAsLeader(EntryKind.Empty, default);
         if (forced is not null) { AppendMembership(forced.Payload); }
     }

@@ -4,13 +4,13 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// Membership changes (Raft paper, section 6; thesis, chapter 4). As in etcd, and unlike in the paper, a change takes
-/// effect when it is applied, not when it is appended. Membership.md explains why that is safe.
+/// Membership changes (Raft paper, section 6; Ongaro's Raft thesis, chapter 4). As in etcd, and unlike in the paper, a
+/// change takes effect when it is applied, not when it is appended. Membership.md explains why that is safe.
 /// </summary>
 public sealed partial class RaftCore
 {
     // On the leader: an upper bound on the index of the last membership change in the log. Invariant: the leader
-    // appends another change only when _applied >= _pendingMembership, unless it is forced.
+    // appends another change only when _applied >= _pendingMembership, except for a forced change.
     private LogIndex _pendingMembership;
     private ForcedChange? _forced; // Set from ForceMembership until its entry is applied or the attempt fails.
 
@@ -24,8 +24,8 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Replaces the voters of a group that has permanently lost its quorum. This replica campaigns, then commits its
-    /// whole log and the change. Both steps need all surviving replicas (the electorate) instead of a quorum. See
-    /// Membership.md.
+    /// whole log and the change. The election and the commit both need all surviving replicas (the electorate) instead
+    /// of a quorum. See Membership.md.
     /// </summary>
     /// <param name="term">The term of the election, which must be higher than that of any surviving replica.</param>
     /// <param name="electorate">This replica and every other surviving replica that has a log.</param>
@@ -53,10 +53,10 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Drops all entries that are not applied, even committed ones. Only a learner whose voters are permanently lost
+    /// Drops all entries that are not applied, even committed entries. Only a learner whose voters are permanently lost
     /// may do this, before a forced change. The caller must truncate the log on disk.
     /// </summary>
-    /// <returns>The last applied entry, or null if it is compacted.</returns>
+    /// <returns>The last applied entry, or null if that entry has been compacted.</returns>
     public LogEntry? DropUnapplied()
     {
         Invariant.Holds(_role == Role.Follower && !HasReady, $"{_id} drops entries while it is busy");
@@ -97,7 +97,7 @@ public sealed partial class RaftCore
     private ulong QuorumValue(Func<ReplicaId, ulong> valueOf) =>
         _forced is { } forced ? forced.Electorate.Min(valueOf) : Quorum.QuorumValue(_membership, valueOf);
 
-    /// <summary>Proposes a membership change. Only the leader accepts it.</summary>
+    /// <summary>Proposes a membership change. Only the leader accepts proposals.</summary>
     /// <param name="change">The change. The caller must not modify its context afterwards.</param>
     /// <param name="position">The index and term of the new entry, if it was appended.</param>
     public ProposeOutcome ProposeMembership(MembershipChange change, out LogPosition position)
@@ -184,12 +184,13 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Builds a vote rejection that carries this replica's commit position, without changing any state. It is used when
-    /// the voter or the candidate has been removed from the group.
+    /// Builds a vote rejection that carries this replica's commit position, without changing any state. This rejection
+    /// is used when the voter or the candidate has been removed from the group.
     /// </summary>
     /// <remarks>
-    /// The last voter of a shrunken group may restart before it learns that a removal is committed. It then asks the
-    /// removed replica for a vote, and needs only this commit position to proceed.
+    /// The last remaining voter of a group may restart before it learns that the other voter's removal is committed.
+    /// The remaining voter then asks the removed replica for a vote, and needs only the removed replica's commit
+    /// position to proceed.
     /// </remarks>
     public RequestVoteReply RejectVoteAfterRemoval(RequestVote request)
     {
@@ -211,18 +212,21 @@ public sealed partial class RaftCore
             return;
         }
 
-        // A new peer starts as active, so that the next quorum check does not fail before it could respond.
+        // A new peer starts as active, so that the next quorum check does not fail before the peer has had time to
+        // respond.
         RebuildPeers(active: true);
         if (!_membership.IsVoter(_transferee)) { _transferee = ReplicaId.None; }
 
-        // The new quorum may already have acknowledged more than the old one.
+        // The quorum of the new membership may already have acknowledged more entries than the quorum of the old
+        // membership.
         AdvanceCommit();
         ConfirmReads();
     }
 
     /// <summary>
-    /// Rebuilds the peer list from the membership, and keeps the progress of existing peers. Removed replicas stay in
-    /// the list for a while, so that they learn of their removal, unless a snapshot to them is in progress.
+    /// Rebuilds the peer list from the membership, and keeps the progress of existing peers. A removed replica stays in
+    /// the list for one to two election timeouts, so that it learns of its removal. A removed replica that is receiving
+    /// a snapshot is dropped immediately.
     /// </summary>
     private void RebuildPeers(bool active)
     {

@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// Linearizable reads by ReadIndex, which need no log entry (thesis, 6.4). The leader batches them into numbered
-/// rounds, and confirms each round with one exchange of heartbeats.
+/// Linearizable reads with the ReadIndex protocol, which needs no log entry (Ongaro's Raft thesis, 6.4). The leader
+/// batches the reads into numbered rounds, and confirms each round with one exchange of heartbeats.
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -12,11 +12,11 @@ public sealed partial class RaftCore
     private readonly Func<ReplicaId, ulong> _confirmedRoundOf;
 
     /// <summary>
-    /// Requests the index at which a linearizable read may be served. The result appears in <see cref="Ready.Reads"/>,
-    /// or the context in <see cref="Ready.DroppedReads"/>. If a message is lost, neither happens, so the caller must
-    /// retry after a timeout.
+    /// Requests the index at which a linearizable read may be served. Either the result appears in
+    /// <see cref="Ready.Reads"/>, or the context appears in <see cref="Ready.DroppedReads"/>. If a message is lost,
+    /// neither happens, so the caller must retry after a timeout.
     /// </summary>
-    /// <param name="context">An id that the result returns.</param>
+    /// <param name="context">An ID that identifies the request in the result.</param>
     public void ReadIndex(ulong context)
     {
         if (_role == Role.Leader)
@@ -50,12 +50,12 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// True if reads are waiting and a round can start. Until a new leader commits an entry of its own term, its commit
-    /// index may lag that of its predecessors.
+    /// index may lag the commit index of earlier leaders.
     /// </summary>
     private bool IsReadRoundDue => _role == Role.Leader && HasCommittedInTerm && _reads.HasWaiting;
 
     /// <summary>
-    /// Starts one round for all reads that arrived since the last round. A group with a single voter confirms it
+    /// Starts one round for all reads that arrived since the last round. A group with a single voter confirms the round
     /// immediately.
     /// </summary>
     private void StartReadRound()

@@ -5,8 +5,8 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// The replica's output to the host, which is the code that drives this class and does its I/O, and the host's reports
-/// of completed writes.
+/// The replica's output to the host, and the host's reports of completed writes. The host is the code that drives this
+/// class and performs its I/O.
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -95,7 +95,7 @@ public sealed partial class RaftCore
         };
     }
 
-    /// <summary>Reports that the Ready with this token, and all earlier ones, are durable.</summary>
+    /// <summary>Reports that the Ready with this token, and all earlier Readys, are durable.</summary>
     /// <param name="persistToken">
     /// A <see cref="Ready.PersistToken"/>. A token that was already reported is ignored.
     /// </param>
@@ -127,8 +127,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Returns the hard state to persist, or null. A new commit index is persisted with the next entries at the latest.
-    /// A replica that stores a membership change therefore knows, even after a restart, that the previous change was
+    /// Returns the hard state to persist, or null. A new commit index is persisted no later than the next entries. A
+    /// replica that stores a membership change therefore knows, even after a restart, that the previous change was
     /// committed, and does not count an outdated quorum.
     /// </summary>
     private HardState? TakeHardState(bool hasLogWrites)
@@ -171,7 +171,7 @@ public sealed partial class RaftCore
     private void SendAfterPersist(RaftMessage message) => _messagesAfterPersist.Add(message);
 
     /// <summary>
-    /// Swaps two buffers: the filled one becomes the output, and the previous output is cleared for reuse.
+    /// Swaps two buffers: the filled buffer becomes the output, and the previous output is cleared for reuse.
     /// </summary>
     internal static void SwapBuffers<T>(ref List<T> filled, ref List<T> taken)
     {

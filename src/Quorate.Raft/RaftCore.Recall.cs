@@ -4,11 +4,11 @@ namespace Quorate.Raft;
 
 /// <summary>
 /// Recovery from a stale disk. The Raft paper assumes that a disk never loses durable writes, but a disk restored from
-/// an image lacks the replica's latest votes and acknowledgements. A restarted replica therefore asks
-/// all voters for their term and last entry. This exchange is called the recall. Until they reply or time out, the
-/// replica does not vote, campaign, count toward a commit quorum or confirm reads. Afterwards it votes only for a
-/// candidate whose log reaches the most up-to-date position in the replies, which is called the vote floor. Recall.md
-/// explains why this is sufficient.
+/// an image lacks the replica's latest votes and acknowledgements. A restarted replica therefore asks all other voters
+/// for their term and last entry. This exchange is called the recall. Until all voters have replied or the recall times
+/// out, the replica does not vote, campaign, count toward a commit quorum or confirm reads. Afterwards the replica
+/// votes only for a candidate whose log reaches the most up-to-date position in the replies, which is called the vote
+/// floor. Recall.md explains why this is sufficient.
 /// </summary>
 /// <remarks>
 /// The idea comes from the recovery protocol of Viewstamped Replication Revisited (Liskov and Cowling, 2012), section
@@ -16,24 +16,26 @@ namespace Quorate.Raft;
 /// </remarks>
 public sealed partial class RaftCore
 {
-    // The number of election timeouts after which a silent voter is considered gone. Without this limit, a group of
-    // three that has lost one replica could not restart. It exceeds a typical restart, partition or pause.
+    // The number of election timeouts after which the replica stops waiting for a voter that has not replied. Without
+    // this limit, a group of three that has lost one replica could not restart. The limit exceeds the duration of a
+    // typical restart, network partition or pause.
     private const int RecallTimeouts = 5;
 
-    // The number of election timeouts without a leader after which the vote floor (see its field below) expires. The
-    // replica that has the entry at that position may have restarted too, and may need RecallTimeouts before it can
-    // campaign.
+    // The number of election timeouts without a leader after which the vote floor (_voteFloor) expires. The replica
+    // that has the entry at the vote floor may have restarted too, and may need RecallTimeouts election timeouts before
+    // it can campaign.
     private const int VoteFloorTimeouts = 2 * RecallTimeouts;
 
     private readonly SortedDictionary<ReplicaId, RecallReply> _recallReplies = [];
     private ulong _recallId; // Equals _incarnation while the recall is in progress, and is 0 otherwise.
-    private ulong _incarnation; // The incarnation id, unique to this start of the replica. 0 for a new replica.
-    private long _recallTicks; // Ticks since the recall began. After the recall, ticks without a leader.
+    private ulong _incarnation; // An ID that changes at each restart of the replica. 0 for a new replica.
+    // During the recall, the ticks since the recall began. After the recall, the ticks without a leader.
+    private long _recallTicks;
 
     // The vote floor: an upper bound on the entries that this replica may have acknowledged and then lost. The recall
-    // raises it to the most up-to-date position in any reply. The replica votes only for a candidate whose log reaches
-    // this position, and campaigns only if its own log does. Invariant: _voteFloor is at least as up to date as
-    // _permanentFloor.
+    // raises the floor to the most up-to-date position in any reply. The replica votes only for a candidate whose log
+    // reaches this position, and campaigns only if its own log reaches this position. Invariant: _voteFloor is at least
+    // as up to date as _permanentFloor.
     private LogPosition _voteFloor;
     private LogPosition _permanentFloor; // The part of the vote floor that does not expire.
     private AppendEntriesReply? _deferredAck; // The acknowledgement to send when the recall ends.
@@ -41,7 +43,7 @@ public sealed partial class RaftCore
     /// <summary>True while the restarted replica waits for the other voters' replies.</summary>
     public bool IsRecalling => _recallId != 0;
 
-    /// <summary>The result of the recall. Null if there was none or it is still in progress.</summary>
+    /// <summary>The result of the recall. Null if no recall was needed, or the recall is still in progress.</summary>
     public RecallOutcome? RecallResult { get; private set; }
 
     /// <summary>
@@ -51,14 +53,15 @@ public sealed partial class RaftCore
     public bool HasReachedVoteFloor => !IsRecalling && IsAsUpToDate(DurablePosition, _voteFloor);
 
     /// <summary>
-    /// An upper bound on the entries that this replica has acknowledged, which it must remember if it is rebuilt
-    /// without its log. See <see cref="RaftState.PermanentVoteFloor"/>.
+    /// An upper bound on the entries that this replica has acknowledged. The replica must remember this bound if it is
+    /// rebuilt without its log. See <see cref="RaftState.PermanentVoteFloor"/>.
     /// </summary>
     public LogPosition MaxAcknowledged =>
         IsAsUpToDate(DurablePosition, _permanentFloor) ? DurablePosition : _permanentFloor;
 
-    // The last durable entry. While a received snapshot is not yet durable, its position takes that place: it is
-    // committed, so it covers everything that the replaced log had acknowledged.
+    // The position of the last durable entry. While a received snapshot is not yet durable, this is the snapshot's
+    // position instead. The snapshot is committed, so it covers every entry of the replaced log whose acknowledgement
+    // still matters.
     private LogPosition DurablePosition =>
         _log.Durable >= _log.Compacted.Index && _log.TermAt(_log.Durable) is { } term ? new(_log.Durable, term) : _log.Compacted;
 
@@ -73,8 +76,8 @@ public sealed partial class RaftCore
     public bool AwaitsVoteFloor => IsRecalling || !IsAsUpToDate(_log.Last, _voteFloor);
 
     /// <summary>
-    /// Stops waiting for replies and entries that only lost replicas could supply. Call it only after the operator has
-    /// accepted their loss.
+    /// Stops waiting for replies and entries that only lost replicas could supply. Call this method only after the
+    /// operator has accepted the loss of those replicas.
     /// </summary>
     public void WaiveVoteFloor()
     {
@@ -87,8 +90,8 @@ public sealed partial class RaftCore
         _permanentFloor = permanentFloor;
         _voteFloor = permanentFloor;
 
-        // A sole voter has no replica to ask, unless an unapplied change may add one. A replica without a membership
-        // asks the leader once it hears from one.
+        // A sole voter has no other voter to ask, unless an unapplied membership change may add a voter. A replica
+        // without a membership asks the leader after it has received a message from the leader.
         _incarnation = incarnation;
         bool isSoleVoter = _membership.Voters is [var only] && only == _id && !_membership.IsJoint && !HasUnappliedMembership;
         if (incarnation == 0 || isSoleVoter) { return; }
@@ -96,7 +99,7 @@ public sealed partial class RaftCore
         SendRecalls();
     }
 
-    // Recall messages bypass the term checks, so that a returning replica does not disrupt the group.
+    // Recall messages bypass the term checks, so that a restarted replica does not disrupt the group.
     private void StepRecall(RaftMessage message)
     {
         switch (message)
@@ -126,9 +129,9 @@ public sealed partial class RaftCore
         }
         else if (_voteFloor != _permanentFloor)
         {
-            // The floor expires if no replica that reaches it becomes leader. Only recent contact with a leader resets
-            // the timer. Checking _leader would not suffice, because a replica that may not campaign never forgets a
-            // leader that has gone silent.
+            // The vote floor expires if no replica whose log reaches the floor becomes leader. Only recent contact with
+            // a leader resets the timer. Checking _leader would not suffice, because a replica that may not campaign
+            // never clears _leader when the leader stops sending messages.
             bool hasLeaderContact = !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
             _recallTicks = hasLeaderContact ? 0 : _recallTicks + 1;
             if (_recallTicks >= VoteFloorTimeouts * _options.ElectionTicks) { _voteFloor = _permanentFloor; }
@@ -156,7 +159,8 @@ public sealed partial class RaftCore
         }
     }
 
-    // The most recent membership in any reply or on this replica. It may have changed since the disk was written.
+    // The most recent membership in any reply or on this replica. The membership may have changed since the disk was
+    // written.
     private Membership NewestMembership
     {
         get
@@ -190,8 +194,8 @@ public sealed partial class RaftCore
         AppendEntriesReply? deferred = _deferredAck;
         if (term > _term) { BecomeFollower(term, ReplicaId.None); }
 
-        // The replica may have voted in this term and lost the record. A vote for itself, without a campaign, keeps it
-        // from voting a second time.
+        // The replica may have voted in this term and lost the record of that vote. Recording a vote for itself,
+        // without campaigning, prevents the replica from voting a second time.
         if (_vote.IsNone) { _vote = _id; }
         if (deferred is { } ack && ack.Term == _term) { SendAfterPersist(ack); }
         _deferredAck = null;

@@ -4,16 +4,16 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// Log replication (Raft paper, 5.3 and 5.4.2). The leader writes its own log in parallel with the followers (thesis,
-/// 10.2.1).
+/// Log replication (Raft paper, 5.3 and 5.4.2). The leader writes its own log in parallel with the followers (Ongaro's
+/// Raft thesis, 10.2.1).
 /// </summary>
 public sealed partial class RaftCore
 {
     private readonly Func<ReplicaId, ulong> _quorumMatchOf;
-    private LogIndex _maxSeenCommit; // The highest commit index in any append received. It may exceed the log.
+    private LogIndex _maxSeenCommit; // The highest commit index in any append received. It may exceed the last index.
 
-    // The index up to which this replica has verified, since it started, that its log matches the current leader's. A
-    // new term resets it.
+    // The index up to which this replica has verified, since its last restart, that its log matches the current
+    // leader's log. A new term resets the index.
     private LogIndex _matchedWithLeader;
 
     // On the leader: all replicas sorted by id, including the leader and recently removed replicas. Empty otherwise.
@@ -22,9 +22,10 @@ public sealed partial class RaftCore
     // Invariant: on the leader, the total payload size of the entries after _commit. 0 otherwise.
     private long _uncommittedBytes;
 
-    /// <summary>Proposes a command. Only the leader accepts it.</summary>
+    /// <summary>Proposes a command. Only the leader accepts proposals.</summary>
     /// <param name="payload">
-    /// The entry's payload. The caller must not modify it until the entry is compacted (<see cref="CompactLog"/>).
+    /// The entry's payload. The caller must not modify the payload until the entry is compacted
+    /// (<see cref="CompactLog"/>).
     /// </param>
     /// <param name="position">The index and term of the new entry, if it was appended.</param>
     /// <remarks>Entries proposed between two calls of <see cref="TakeReady"/> are sent as one batch.</remarks>
@@ -37,8 +38,11 @@ public sealed partial class RaftCore
         return ProposeOutcome.Appended;
     }
 
-    /// <summary>Reports that the connection to a replica broke. The leader stops streaming to it, and probes.</summary>
-    /// <param name="peer">The replica. The call has no effect if this replica does not replicate to it.</param>
+    /// <summary>
+    /// Reports that the connection to a replica broke. The leader stops streaming entries to that replica, and enters
+    /// the probe state.
+    /// </summary>
+    /// <param name="peer">The replica. The call has no effect if this replica does not replicate to that peer.</param>
     public void ReportUnreachable(ReplicaId peer)
     {
         // Messages in flight may be lost. Probing starts when the peer responds to a heartbeat.
@@ -78,7 +82,7 @@ public sealed partial class RaftCore
         {
             AppendFromLeader(append.Entries);
 
-            // Log Matching (Raft paper, figure 3): if the last entry matches the leader's, so do all earlier ones.
+            // Log Matching (Raft paper, figure 3): if the last entry matches the leader's, so do all earlier entries.
             Invariant.Holds(
                 append.Entries.IsEmpty || _log.Matches(append.Entries[^1].Position),
                 $"entry {append.LastIndex} has term {_log.TermAt(append.LastIndex)}, unlike the leader's");
@@ -145,23 +149,24 @@ public sealed partial class RaftCore
         if (heartbeat.Commit > LogIndex.Max(matched, _commit))
         {
             // The leader's match index dates from before this replica's restart. Either the Recall message that
-            // announces the restart was lost, or an old acknowledgement arrived after it. This follower cannot commit,
-            // and the leader may have nothing to send. Repeat the Recall and reject the index, so that the leader
-            // probes again.
+            // announces the restart was lost, or an old acknowledgement arrived after the Recall. This follower cannot
+            // commit, and the leader may have nothing to send. Repeat the Recall and reject the index, so that the
+            // leader probes again.
             Probes.MatchPredatesRestart.Hit();
             Send(new Recall(HeaderTo(heartbeat.From), _incarnation));
             LogPosition hint = _log.FindConflictByTerm(heartbeat.Commit, heartbeat.Term);
             SendAfterPersist(new AppendEntriesReply(HeaderTo(heartbeat.From), false, heartbeat.Commit, hint));
         }
 
-        // Echoing a read round asserts that this replica has followed no later leader. A restarted replica cannot know
-        // that until it has asked the other voters for their terms.
+        // Echoing a read round asserts that this replica has followed no later leader. A restarted replica cannot make
+        // that assertion until it has asked the other voters for their terms.
         Send(new HeartbeatReply(HeaderTo(heartbeat.From), IsRecalling ? 0 : heartbeat.ReadRound));
     }
 
     private void HandleAppendReply(AppendEntriesReply reply)
     {
-        // Ignore unknown senders, and an index beyond the log, which cannot answer an append of this leader.
+        // Ignore unknown senders, and an index beyond the log, which cannot be a response to an append from this
+        // leader.
         if (Peer(reply.From) is not { } peer || reply.Index > _log.LastIndex) { return; }
         peer.IsActive = true;
         if (!reply.Accepted)
@@ -266,7 +271,8 @@ public sealed partial class RaftCore
         LogIndex previous = peer.Next.Previous;
         long bytes = 0;
 
-        // If the window is full, the append is empty. It carries the commit index, or detects a lost message.
+        // If the window is full, the append is empty. An empty append carries the commit index, or detects a lost
+        // message.
         bool withEntries = peer.State == ProgressState.Probe || !peer.IsPaused;
         ImmutableArray<LogEntry> entries = withEntries
             ? _log.Slice(

@@ -4,7 +4,7 @@ namespace Quorate.Raft;
 
 /// <summary>
 /// Sleep, also known as quiescence: the hosts (the callers of this class) stop calling <see cref="Tick"/> for an idle
-/// group, so it sends no heartbeats. Sleep.md explains why this is safe and what wakes the group.
+/// group, so the group sends no heartbeats. Sleep.md explains why this is safe and what wakes the group.
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -31,7 +31,8 @@ public sealed partial class RaftCore
             if (isBehind || peer.RemovalAge > 0) { return false; }
         }
 
-        // An unreachable follower is woken, or wakes the leader, when its node returns.
+        // When an unreachable follower's node reconnects, either the leader wakes that follower or the follower wakes
+        // the leader.
         foreach (Progress peer in _peers)
         {
             if (peer.Id != _id && isReachable(peer.Id)) { Send(new Heartbeat(HeaderTo(peer.Id), _commit, Heartbeat.SleepRound)); }
@@ -41,9 +42,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// True in the ticks in which <see cref="TrySleepAsLeader"/> can succeed. The leader tries only just before a
-    /// heartbeat is due. The replies to the previous heartbeat have usually arrived by then, and a later reply would
-    /// wake the leader again.
+    /// True during the ticks in which <see cref="TrySleepAsLeader"/> can succeed. The leader tries to sleep only just
+    /// before a heartbeat is due, because the replies to the previous heartbeat have usually arrived by then. A reply
+    /// that arrived after the leader fell asleep would wake the leader again.
     /// </summary>
     public bool IsSleepDue => _role == Role.Leader && _ticks - _lastActiveTick >= _options.ElectionTicks
         && _heartbeatElapsed == _options.HeartbeatTicks - 1;
@@ -79,8 +80,8 @@ public sealed partial class RaftCore
     }
 
     // If a sleeping leader's process was only paused, the leader notices no failure and keeps sleeping, although its
-    // followers have reported it unreachable. A voter then wakes it by campaigning. A learner cannot campaign, so it
-    // sends a heartbeat reply instead.
+    // followers have reported it unreachable. A voter then wakes the leader by campaigning. A learner cannot campaign,
+    // so it sends a heartbeat reply instead.
     private void TickLearner()
     {
         bool hasLostLeader = _leader.IsNone && _unreachableLeader.Term == _term && !_unreachableLeader.Leader.IsNone && _membership.IsLearner(_id);

@@ -10,8 +10,8 @@ namespace Quorate.Raft;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// The replicas to which the host should send a snapshot, sorted by id. They need entries that are compacted, or
-    /// have no membership yet.
+    /// The replicas to which the host should send a snapshot, sorted by id. Each of these replicas needs entries that
+    /// have been compacted, or has no membership yet.
     /// </summary>
     public ImmutableArray<ReplicaId> ReplicasNeedingSnapshot
     {
@@ -29,7 +29,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Discards all entries up to and including an index. They must be durable in the state machine's own files.
+    /// Discards all entries up to and including an index. The effects of those entries must be durable in the state
+    /// machine's own files.
     /// </summary>
     /// <param name="index">At most the applied index.</param>
     public void CompactLog(LogIndex index)
@@ -42,7 +43,9 @@ public sealed partial class RaftCore
     /// Reports that the host has started to send a snapshot. The leader pauses replication to that follower until the
     /// outcome is known.
     /// </summary>
-    /// <param name="to">The follower. The call has no effect if this replica does not replicate to it.</param>
+    /// <param name="to">
+    /// The follower. The call has no effect if this replica does not replicate to that follower.
+    /// </param>
     /// <param name="position">The last entry that the snapshot includes.</param>
     public void SnapshotStarted(ReplicaId to, LogPosition position)
     {
@@ -50,7 +53,7 @@ public sealed partial class RaftCore
     }
 
     /// <summary>Reports that the host has finished or aborted a snapshot transfer.</summary>
-    /// <param name="to">The follower. The call has no effect if no transfer to it is in progress.</param>
+    /// <param name="to">The follower. The call has no effect if no transfer to that follower is in progress.</param>
     /// <param name="succeeded">True if the follower received the snapshot.</param>
     public void ReportSnapshot(ReplicaId to, bool succeeded)
     {
@@ -58,8 +61,8 @@ public sealed partial class RaftCore
         if (succeeded) { peer.OnSnapshotDelivered(); }
         else { peer.OnSnapshotFailed(); }
 
-        // The follower is installing the snapshot or is unreachable. Probing resumes when it responds to the snapshot
-        // or to a heartbeat.
+        // The follower is installing the snapshot or is unreachable. Probing resumes when the follower responds to the
+        // snapshot or to a heartbeat.
         peer.BecomeProbe(pause: true);
     }
 

@@ -3,22 +3,22 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// The safety check before a replica with corrupt files is discarded and rebuilt. That replica may have the only copy
-/// of entries that a lagging replica needs. It therefore polls the other voters with <see cref="Recall"/> messages,
-/// which ask for their last entry and applied index, until enough of them have caught up. Its files can then be
-/// discarded. See Sparing.md.
+/// The safety check before a replica with corrupt files is discarded and rebuilt. The corrupt replica may have the only
+/// copy of entries that a lagging replica needs. The corrupt replica therefore polls the other voters with
+/// <see cref="Recall"/> messages, which ask for their last entry and applied index, until enough voters have caught up.
+/// The corrupt files can then be discarded. See Sparing.md.
 /// </summary>
 public sealed partial class RaftCore
 {
-    // The tick at which each peer last sent a Recall. Such a peer has restarted or has corrupt files. It may have lost
-    // its log, or may be about to discard it.
+    // The tick at which each peer last sent a Recall. Such a peer has restarted or has corrupt files. The peer may have
+    // lost its log, or may be about to discard its log.
     private readonly SortedDictionary<ReplicaId, long> _lastRecallTick = [];
 
     // The tick at which each peer last reported that it has reached _requiredLast and _requiredApplied.
     private readonly SortedDictionary<ReplicaId, long> _caughtUpTick = [];
 
-    // The id passed to BeginDiscardCheck, or 0 before that call. The next three fields record the tick, the last entry
-    // and the applied index at the time of the request.
+    // The ID passed to BeginDiscardCheck, or 0 before that call. The next three fields record the tick, the last entry
+    // and the applied index at the time of that call.
     private ulong _discardCheckId;
     private long _discardCheckTick;
     private LogPosition _requiredLast;
@@ -26,9 +26,9 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// True once a quorum of other voters has stored and applied everything that this replica had at the time of
-    /// <see cref="BeginDiscardCheck"/>. In a group of two voters, the other voter suffices. If several replicas ask at
-    /// once, the one with the lowest id may be discarded first. The result is false in joint consensus, and for one
-    /// heartbeat interval after the request.
+    /// <see cref="BeginDiscardCheck"/>. In a group of two voters, the other voter suffices. If several replicas run
+    /// this check at the same time, the replica with the lowest ID may be discarded first. The result is false in joint
+    /// consensus, and for one heartbeat interval after the check began.
     /// </summary>
     public bool CanBeDiscarded
     {
@@ -55,8 +55,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// True if another replica can replace this one as leader: it has everything that this replica had at the time of
-    /// <see cref="BeginDiscardCheck"/>, and has not recently sent a <see cref="Recall"/> itself.
+    /// True if another replica can replace this replica as leader. The other replica must have everything that this
+    /// replica had at the time of <see cref="BeginDiscardCheck"/>, and must not have sent a <see cref="Recall"/>
+    /// recently.
     /// </summary>
     public bool CanTakeOver(ReplicaId other) => IsRecent(_caughtUpTick, other) && !IsRecent(_lastRecallTick, other);
 

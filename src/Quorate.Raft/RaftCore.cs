@@ -34,7 +34,7 @@ public sealed partial class RaftCore
     private LogIndex _applying; // The last index returned in Ready.Committed, for the host to apply.
     private Membership _membership; // The membership as of _applied.
 
-    // Timers, in ticks. On the leader, _electionElapsed times the quorum check and a leadership transfer.
+    // Timers, in ticks. On the leader, _electionElapsed is the timer of the quorum check and of a leadership transfer.
     private long _ticks;
     private long _electionElapsed;
     private int _heartbeatElapsed;
@@ -45,7 +45,9 @@ public sealed partial class RaftCore
     /// <param name="id">The id of this replica.</param>
     /// <param name="options">The timers and limits.</param>
     /// <param name="state">The state recovered from disk.</param>
-    /// <param name="random">The source of election timeouts. It must not be shared.</param>
+    /// <param name="random">
+    /// The random number generator for election timeouts. The generator must not be shared.
+    /// </param>
     /// <exception cref="ArgumentException">The options are invalid.</exception>
     public RaftCore(ShardId shard, ReplicaId id, RaftOptions options, RaftState state, Prng random)
     {
@@ -112,8 +114,9 @@ public sealed partial class RaftCore
     /// The last index that is durable on this replica, or 0 while a received snapshot is not yet durable.
     /// </summary>
     /// <remarks>
-    /// The host may apply committed entries beyond this index, but must not make the resulting state durable first.
-    /// Otherwise, after a crash, the log could hold outdated entries that conflict with that state.
+    /// The host may apply committed entries beyond this index, but must not make the resulting state durable before
+    /// those entries are durable. Otherwise, after a crash, the log could hold outdated entries that conflict with that
+    /// state.
     /// </remarks>
     public LogIndex DurableIndex => _log.Durable;
 
@@ -138,10 +141,12 @@ public sealed partial class RaftCore
     /// </summary>
     public Term? TermAt(LogIndex index) => _log.TermAt(index);
 
-    /// <summary>Handles one message from a peer. It only changes this replica's state and queues output.</summary>
+    /// <summary>
+    /// Handles one message from a peer. The call only changes this replica's state and queues output.
+    /// </summary>
     /// <param name="message">
-    /// A message for this shard. It is ignored if it is addressed to another replica, such as an earlier one on this
-    /// node.
+    /// A message for this shard. The message is ignored if it is addressed to another replica, such as an earlier
+    /// replica of the shard on this node.
     /// </param>
     public void Step(RaftMessage message)
     {
@@ -166,7 +171,8 @@ public sealed partial class RaftCore
             Probes.VoteWithheld.Hit();
             if (ignored.IsPreVote && !_membership.Contains(message.From))
             {
-                // The sender may have been removed without learning of it, and would otherwise ask forever.
+                // The sender may have been removed without learning of its removal, and would otherwise request votes
+                // forever.
                 Probes.NonMemberAnswered.Hit();
                 Send(RejectVoteAfterRemoval(ignored));
             }
@@ -230,8 +236,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Overrides the randomized election timeout until the next change of term or role. Tests use it to control which
-    /// replica campaigns.
+    /// Overrides the randomized election timeout until the next change of term or role. Tests use this method to
+    /// control which replica campaigns.
     /// </summary>
     /// <param name="ticks">The timeout, at least 1.</param>
     public void SetElectionTimeout(int ticks)
@@ -253,10 +259,10 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Reports that the connection to the leader broke, which happens immediately when its process crashes. The
-    /// follower forgets the leader and campaigns within three heartbeat intervals instead of a full election timeout.
-    /// This does not disrupt a healthy leader, because with CheckQuorum the replicas that still hear from it do not
-    /// grant the pre-vote. Without PreVote, the call has no effect.
+    /// Reports that the connection to the leader broke, which happens immediately when the leader's process crashes.
+    /// The follower forgets the leader and campaigns within three heartbeat intervals instead of a full election
+    /// timeout. This does not disrupt a healthy leader, because with CheckQuorum the replicas that still hear from the
+    /// leader do not grant the pre-vote. Without PreVote, the call has no effect.
     /// </summary>
     public void ReportLeaderUnreachable()
     {
@@ -274,8 +280,8 @@ public sealed partial class RaftCore
     {
         switch (message)
         {
-            // The current term makes a stale leader step down. With PreVote and CheckQuorum, no vote request from this
-            // replica would tell it that term.
+            // Replying with the current term makes a stale leader step down. With PreVote and CheckQuorum, the stale
+            // leader would never learn that term from a vote request of this replica.
             case AppendEntries or Heartbeat or InstallSnapshot:
                 Probes.StaleLeader.Hit();
                 SendAfterPersist(new AppendEntriesReply(HeaderTo(message.From), false, LogIndex.Zero, LogPosition.Zero));
@@ -307,7 +313,7 @@ public sealed partial class RaftCore
         _leader = leader;
     }
 
-    /// <summary>Enters a term, which may be the current one, and clears all state that belongs to a role.</summary>
+    /// <summary>Enters a term, which may be the current term, and clears all state that belongs to a role.</summary>
     private void Reset(Term term)
     {
         Invariant.Holds(term >= _term, $"term moves back from {_term} to {term}");

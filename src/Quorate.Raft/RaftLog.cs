@@ -5,9 +5,9 @@ using Quorate.Core;
 namespace Quorate.Raft;
 
 /// <summary>
-/// A replica's log. All entries after the compacted prefix are in memory. The log also tracks which entries were handed
-/// to the host, the caller of <see cref="RaftCore"/>, to persist (<see cref="Submitted"/>) and which are on disk
-/// (<see cref="Durable"/>).
+/// A replica's log. All entries after the compacted prefix are in memory. The log also tracks which entries have been
+/// submitted to the host for writing (<see cref="Submitted"/>), and which entries are on disk (<see cref="Durable"/>).
+/// The host is the caller of <see cref="RaftCore"/>.
 /// </summary>
 /// <remarks>
 /// The entries are in a ring buffer, so compaction copies nothing. Invariants: indexes are consecutive, and terms never
@@ -77,7 +77,7 @@ internal sealed class RaftLog
     /// <summary>True if the log has this term at this index.</summary>
     public bool Matches(LogPosition position) => TermAt(position.Index) == position.Term;
 
-    /// <summary>Appends an entry, which must directly follow the last one.</summary>
+    /// <summary>Appends an entry, which must directly follow the last entry.</summary>
     public void Append(in LogEntry entry)
     {
         Invariant.Holds(entry.Index == LastIndex.Next, $"entry {entry.Index} comes after {LastIndex}");
@@ -197,7 +197,8 @@ internal sealed class RaftLog
     /// <summary>
     /// Returns the last position with an index of at most <paramref name="index"/> and a term of at most
     /// <paramref name="term"/>. If another log has that term at that index, the two logs cannot match after the result
-    /// (Raft paper, end of 5.3). The search stops at the compacted index. Before that index, the returned term is zero.
+    /// (Raft paper, end of 5.3). The search stops at the compacted index. If <paramref name="index"/> is before the
+    /// compacted index, the returned term is zero.
     /// </summary>
     public LogPosition FindConflictByTerm(LogIndex index, Term term)
     {

@@ -19,26 +19,28 @@ public sealed record RaftOptions
     /// <summary>The maximum number of AppendEntries in flight to one follower. Default: 512, as in etcd.</summary>
     public int MaxInflightMessages { get; init; } = 512;
 
-    /// <summary>The maximum payload size in flight to one follower. Default: 8 MiB, or eight full messages.</summary>
+    /// <summary>
+    /// The maximum payload size in flight to one follower. Default: 8 MiB, which is eight full messages.
+    /// </summary>
     public long MaxInflightBytes { get; init; } = 8L * 1024 * 1024;
 
     /// <summary>The size of uncommitted entries above which the leader rejects proposals. Default: 64 MiB.</summary>
     public long MaxUncommittedBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// The maximum payload size of the committed entries in one Ready, which keeps each apply step short. A larger
+    /// The maximum payload size of the committed entries in one Ready, so that each apply step stays short. A larger
     /// entry is returned alone. Default: 1 MiB.
     /// </summary>
     public long MaxCommittedBytes { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// Whether a replica must win a pre-vote before it increments its term (thesis, 9.6). Default: true.
+    /// Whether a replica must win a pre-vote before it increments its term (Ongaro's Raft thesis, 9.6). Default: true.
     /// </summary>
     public bool PreVote { get; init; } = true;
 
     /// <summary>
-    /// Whether a leader steps down if no quorum responds within an election timeout (thesis, 6.2). It also makes a
-    /// replica ignore vote requests while it hears from a leader (thesis, 4.2.3). Default: true.
+    /// Whether a leader steps down if no quorum responds within an election timeout (thesis, 6.2). This option also
+    /// makes a replica ignore vote requests while it hears from a leader (thesis, 4.2.3). Default: true.
     /// </summary>
     public bool CheckQuorum { get; init; } = true;
 

@@ -5,28 +5,29 @@ namespace Quorate.Raft;
 
 /// <summary>The durable state from which a replica starts.</summary>
 /// <remarks>
-/// No log entry contains the initial membership. The founding replicas of a group receive it through
+/// No log entry contains the initial membership. The founding replicas of a group receive the membership through
 /// <see cref="Founding"/>. A replica that joins later must start from <see cref="Joining"/>, and receives the
 /// membership in a snapshot.
 /// </remarks>
 /// <param name="HardState">The last durable hard state, or the default for a new replica.</param>
 /// <param name="Snapshot">
-/// The position and membership of the state machine's durable state. The position is zero if there is none.
+/// The position and membership of the state machine's durable state. The position is zero if the state machine has no
+/// durable state.
 /// </param>
 /// <param name="Entries">
-/// The durable entries that directly follow the snapshot, without gaps. They must continue the snapshot's log: if the
-/// disk still has an entry at the snapshot's index, it must have the snapshot's term.
+/// The durable entries that directly follow the snapshot, without gaps. The entries must continue the snapshot's log:
+/// if the disk still has an entry at the snapshot's index, that entry must have the snapshot's term.
 /// </param>
 /// <param name="Applied">
-/// The last index that is already applied, and is not returned in <see cref="Ready.Committed"/> again. At least the
-/// snapshot's index.
+/// The last index that is already applied. Entries up to this index are not returned in <see cref="Ready.Committed"/>
+/// again. The index is at least the snapshot's index.
 /// </param>
 public sealed record RaftState(HardState HardState, SnapshotMeta Snapshot, ImmutableArray<LogEntry> Entries, LogIndex Applied)
 {
     /// <summary>
-    /// The incarnation id, which is unique to this start of the replica. With a nonzero id, the replica first asks the
-    /// other voters, if there are any, whether its disk has lost votes or entries (Recall.md). The id is 0 for a new
-    /// replica, which cannot have voted or acknowledged entries.
+    /// An ID that changes at each restart of the replica. With a nonzero ID, the replica first asks the other voters,
+    /// if there are any, whether its disk has lost votes or entries (see Recall.md). The ID is 0 for a new replica,
+    /// which cannot have voted or acknowledged entries.
     /// </summary>
     public ulong Incarnation { get; init; }
 

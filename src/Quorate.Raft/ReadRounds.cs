@@ -5,7 +5,7 @@ namespace Quorate.Raft;
 
 /// <summary>A ReadIndex request that waits on the leader.</summary>
 /// <param name="From">The requesting replica: a follower or the leader itself.</param>
-/// <param name="Context">The id that the result returns.</param>
+/// <param name="Context">An ID that identifies the request in the result.</param>
 internal readonly record struct WaitingRead(ReplicaId From, ulong Context);
 
 /// <summary>A batch of reads that one round of heartbeats confirms.</summary>
@@ -15,8 +15,8 @@ internal readonly record struct WaitingRead(ReplicaId From, ulong Context);
 internal readonly record struct ReadRound(ulong Number, LogIndex Index, int Count);
 
 /// <summary>
-/// Tracks ReadIndex requests. A read first waits for a round to start, then for a quorum to confirm that round. Its
-/// result is queued for the host, which is the caller of <see cref="RaftCore"/>.
+/// Tracks ReadIndex requests. A read first waits for a round to start, then for a quorum to confirm that round. The
+/// read's result is queued for the host, which is the caller of <see cref="RaftCore"/>.
 /// </summary>
 internal sealed class ReadRounds
 {
@@ -29,12 +29,13 @@ internal sealed class ReadRounds
     private int _readsInOpenRounds; // The number of reads in the open rounds. Invariant: at most _reads.Count.
 
     /// <summary>
-    /// The number of the newest round. It only increases, so a late confirmation cannot count for a newer round.
+    /// The number of the newest round. The number only increases, so a late confirmation cannot count for a newer
+    /// round.
     /// </summary>
     public ulong LastRound { get; private set; }
 
     /// <summary>
-    /// The newest unconfirmed round, or 0. Every heartbeat repeats it, because heartbeats can be lost.
+    /// The newest unconfirmed round, or 0. Every heartbeat repeats this number, because heartbeats can be lost.
     /// </summary>
     public ulong OpenRound => _openRounds.Count == 0 ? 0 : LastRound;
 
@@ -63,7 +64,8 @@ internal sealed class ReadRounds
 
     /// <summary>
     /// Removes the oldest open round if its number is at most <paramref name="confirmed"/>. Confirming a round also
-    /// confirms all earlier ones. The caller must then call <see cref="TakeConfirmed"/> once for each of its reads.
+    /// confirms all earlier rounds. The caller must then call <see cref="TakeConfirmed"/> once for each read of the
+    /// removed round.
     /// </summary>
     public bool TryConfirm(ulong confirmed, out ReadRound round)
     {
@@ -81,8 +83,8 @@ internal sealed class ReadRounds
     }
 
     /// <summary>
-    /// Drops all pending reads when leadership ends. Local reads are reported as dropped, and followers retry theirs
-    /// after a timeout.
+    /// Drops all pending reads when leadership ends. Local reads are reported as dropped, and followers retry their
+    /// reads after a timeout.
     /// </summary>
     public void DropAll(ReplicaId self)
     {

@@ -6,10 +6,10 @@ namespace Quorate.Raft;
 /// <summary>A replica's role in its group.</summary>
 public enum Role
 {
-    /// <summary>Follows a leader or waits for one. Learners have this role too.</summary>
+    /// <summary>Follows a leader or waits for a leader to be elected. Learners have this role too.</summary>
     Follower,
 
-    /// <summary>Runs a pre-vote, to learn whether it could win an election (thesis, 9.6).</summary>
+    /// <summary>Runs a pre-vote, to learn whether it could win an election (Ongaro's Raft thesis, 9.6).</summary>
     PreCandidate,
 
     /// <summary>Requests votes.</summary>
@@ -26,48 +26,51 @@ public readonly record struct ReadState(ulong Context, LogIndex Index);
 
 /// <summary>
 /// A batch of work that a replica hands to its host, which is the code that drives <see cref="RaftCore"/> and does its
-/// I/O. The spans are valid until the next Ready is taken or this one is released.
+/// I/O. The spans are valid until the next Ready is taken or this Ready is released.
 /// </summary>
 /// <remarks>
-/// The host may overlap successive Readys, under these rules. It may send <see cref="Messages"/> immediately. It writes
-/// <see cref="Snapshot"/>, <see cref="HardState"/> and <see cref="Entries"/> in the order of the Readys. Once this
-/// Ready and all earlier ones are durable, it sends <see cref="MessagesAfterPersist"/> and calls
-/// <see cref="RaftCore.Persisted"/> with <see cref="PersistToken"/>. It applies <see cref="Committed"/> in order, and
-/// then calls <see cref="RaftCore.Applied"/>. Those entries need not be durable locally, because a quorum stores them.
+/// The host may process several Readys concurrently, under these rules. The host may send <see cref="Messages"/>
+/// immediately. The host writes <see cref="Snapshot"/>, <see cref="HardState"/> and <see cref="Entries"/> in the order
+/// of the Readys. Once this Ready and all earlier Readys are durable, the host sends <see cref="MessagesAfterPersist"/>
+/// and calls <see cref="RaftCore.Persisted"/> with <see cref="PersistToken"/>. The host applies <see cref="Committed"/>
+/// in order, and then calls <see cref="RaftCore.Applied"/>. Those entries need not be durable locally, because a quorum
+/// stores them.
 ///
-/// Within one Ready, the order is <see cref="Snapshot"/>, <see cref="HardState"/>, <see cref="Entries"/>,
+/// Within one Ready, the write order is <see cref="Snapshot"/>, <see cref="HardState"/>, <see cref="Entries"/>,
 /// <see cref="Committed"/>. A crash may lose a suffix of that order, but the disk must never hold a later part without
-/// an earlier one. The commit index protects against outdated memberships only if it is durable whenever the entries
-/// are.
+/// all earlier parts. The commit index protects against outdated memberships only if the commit index is durable
+/// whenever the entries are durable.
 /// </remarks>
 public readonly ref struct Ready
 {
     /// <summary>
-    /// The hard state to persist, or null if none is due. A new commit index alone usually waits for the next entries.
+    /// The hard state to persist, or null if no write is due. A change of only the commit index is usually persisted
+    /// later, together with the next entries.
     /// </summary>
     public HardState? HardState { get; init; }
 
     /// <summary>
-    /// The entries to persist. If the log on disk already has the first index, they replace its suffix from that index
-    /// on.
+    /// The entries to persist. If the log on disk already has an entry at the first index, these entries replace the
+    /// log's suffix from that index on.
     /// </summary>
     public ReadOnlySpan<LogEntry> Entries { get; init; }
 
     /// <summary>
-    /// A received snapshot that replaces the log and the state machine's state, or null. Its files are already on disk.
+    /// A received snapshot that replaces the log and the state machine's state, or null. The snapshot's files are
+    /// already on disk.
     /// </summary>
     public SnapshotMeta? Snapshot { get; init; }
 
     /// <summary>
-    /// The token to pass to <see cref="RaftCore.Persisted"/>. Tokens increase. It is 0 if this Ready has nothing to
-    /// persist and no messages that wait for a write.
+    /// The token to pass to <see cref="RaftCore.Persisted"/>. Tokens increase. The token is 0 if this Ready has nothing
+    /// to persist and no messages that wait for a write.
     /// </summary>
     public ulong PersistToken { get; init; }
 
     /// <summary>The messages to send immediately.</summary>
     public ReadOnlySpan<RaftMessage> Messages { get; init; }
 
-    /// <summary>The messages to send once this Ready and all earlier ones are durable.</summary>
+    /// <summary>The messages to send once this Ready and all earlier Readys are durable.</summary>
     public ImmutableArray<RaftMessage> MessagesAfterPersist { get; init; }
 
     /// <summary>The next entries to apply, without gaps.</summary>
@@ -88,7 +91,8 @@ public readonly ref struct Ready
 public enum ProposeOutcome
 {
     /// <summary>
-    /// The entry is in the leader's log. It may still be lost if the leader changes before it commits.
+    /// The entry is in the leader's log. The entry may still be lost if the leader changes before the entry is
+    /// committed.
     /// </summary>
     Appended,
 

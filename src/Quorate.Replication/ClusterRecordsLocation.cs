@@ -4,27 +4,27 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Whether a Raft group stores the cluster's metadata: the records of its members and keyspaces. They start in the
-/// first shard, and move once to a dedicated Raft group, the cluster group. See ClusterMove.md.
+/// Whether a Raft group stores the cluster's metadata: the records of its members and keyspaces. These records are
+/// initially in the first shard, and are moved once to a dedicated Raft group, the cluster group. See ClusterMove.md.
 /// </summary>
 internal enum ClusterRecordsState : byte
 {
     /// <summary>This group stores the records, and accepts commands that change them.</summary>
     Kept = 0,
 
-    /// <summary>This group stores the records read-only, while the cluster group takes them over.</summary>
+    /// <summary>This group stores the records read-only, while they are being copied to the cluster group.</summary>
     Frozen = 1,
 
     /// <summary>The cluster group stores the records. This group's copy is never read again.</summary>
     Given = 2,
 
-    /// <summary>This is the cluster group, and it has not taken the records over yet.</summary>
+    /// <summary>This is the cluster group, and it has not received the records yet.</summary>
     Awaited = 3,
 }
 
 /// <summary>
-/// A group's record of where the member and keyspace records are. It is part of the replicated state.
-/// Layout: format u8 (1) | state u8 | n varuint, n x (replica u64 | node u64).
+/// A group's record of where the member and keyspace records are. This record is part of the replicated state. Layout:
+/// format u8 (1) | state u8 | n varuint, n x (replica u64 | node u64).
 /// </summary>
 /// <param name="State">Whether this group stores the records.</param>
 /// <param name="ClusterGroupVoters">The initial voters of the cluster group; empty before the move begins.</param>

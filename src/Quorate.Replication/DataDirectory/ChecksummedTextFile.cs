@@ -11,7 +11,10 @@ public static class ChecksummedTextFile
 {
     private const int MaxBytes = 16 * 1024 * 1024; // The file "peers" has a line for each node that ever connected.
 
-    /// <summary>Replaces the file; it is durable when this returns.</summary>
+    /// <summary>
+    /// Replaces the file atomically. A file in the root directory is durable when this method returns. For a file in a
+    /// subdirectory, the caller must also sync that subdirectory.
+    /// </summary>
     public static void Write(IFileSystem files, string name, IEnumerable<string> lines)
     {
         string temporary = name + ".tmp";
@@ -27,7 +30,7 @@ public static class ChecksummedTextFile
         files.SyncDirectory("");
     }
 
-    /// <summary>Returns the lines without the checksum. There is at least one.</summary>
+    /// <summary>Returns the lines without the checksum line. The result has at least one line.</summary>
     /// <exception cref="CorruptFileException">The checksum does not match.</exception>
     public static string[] Read(IFileSystem files, string name)
     {

@@ -7,9 +7,9 @@ namespace Quorate.Replication;
 /// </summary>
 public static class ChunkDirectory
 {
-    /// <summary>Its name within the replica's folder.</summary>
+    /// <summary>The directory's name within the replica's directory.</summary>
     public const string Name = "chunks";
 
-    /// <summary>Its path within the data directory.</summary>
+    /// <summary>Returns the directory's path within the data directory.</summary>
     public static string Of(ShardId volume) => $"{ReplicaStore.DirectoryOf(volume)}/{Name}";
 }

@@ -9,7 +9,8 @@ namespace Quorate.Replication;
 /// <param name="Shard">The shard; its voters include the node.</param>
 /// <param name="Clock">The initial value of the shard's clock.</param>
 /// <param name="Fill">
-/// Writes the content. It calls the given action after each complete record, which may flush.
+/// Writes the content. The callback must call the given action after each complete record. That action may flush the
+/// memtable.
 /// </param>
 public sealed record ShardSeed(ShardDescriptor Shard, long Clock, Action<IStoreWriter, Action> Fill)
 {
@@ -19,10 +20,13 @@ public sealed record ShardSeed(ShardDescriptor Shard, long Clock, Action<IStoreW
     /// </summary>
     public bool BeginsEpoch { get; init; }
 
-    /// <summary>The Unix time after which that epoch must begin. It is the same for all members.</summary>
+    /// <summary>The Unix time after which that epoch must begin. The time is the same for all members.</summary>
     public long EpochBeginsAfter { get; init; }
 
-    /// <summary>Returns the feature level that a record needs, given its key and value. Default: none.</summary>
+    /// <summary>
+    /// Returns the feature level that a record needs, given its key and value. Default: null, which means that no
+    /// record needs a feature level.
+    /// </summary>
     public Func<ReadOnlySpan<byte>, ReadOnlySpan<byte>, int>? LevelOf { get; init; }
 }
 
@@ -37,11 +41,18 @@ public static class DataDirectorySeed
 
     private static readonly LogPosition Start = new(new LogIndex(1), new Term(1));
 
-    /// <summary>Creates the directory. A node refuses to start on it until this call has returned.</summary>
-    /// <param name="files">The data directory; empty.</param>
+    /// <summary>
+    /// Creates the directory. A node refuses to start on a partly created directory, that is, until this call has
+    /// returned.
+    /// </summary>
+    /// <param name="files">The data directory, which must be empty.</param>
     /// <param name="config">The node's configuration.</param>
-    /// <param name="seeds">The first shard, and the other shards that its content lists.</param>
-    /// <param name="random">Generates the ids of the directory and the WAL. Each member needs another seed.</param>
+    /// <param name="seeds">
+    /// The seed of the first shard, and the seeds of the other shards that the first shard's content lists.
+    /// </param>
+    /// <param name="random">
+    /// Generates the IDs of the directory and the WAL. Each member must use a different random seed.
+    /// </param>
     /// <exception cref="DiskException">A disk operation failed. The directory is unusable.</exception>
     public static void Create(IFileSystem files, NodeConfig config, IEnumerable<ShardSeed> seeds, Prng random)
     {
@@ -55,7 +66,7 @@ public static class DataDirectorySeed
 
         files.SyncDirectory("");
 
-        // The identity is written last, because a node refuses a directory without it.
+        // The identity is written last, because a node refuses a directory that has no identity file.
         NodeIdentity.Create(files, config.Cluster, config.Node, random.Next());
     }
 

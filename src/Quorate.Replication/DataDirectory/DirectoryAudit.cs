@@ -4,15 +4,17 @@ using Quorate.Storage.Wal;
 
 namespace Quorate.Replication;
 
-/// <summary>Something in a data directory that is damaged, missing or unreadable.</summary>
+/// <summary>A file or directory in a data directory that is damaged, missing or unreadable.</summary>
 /// <param name="Message">Names the file and its defect.</param>
-/// <param name="IsInStore">True if it concerns only the state of a replica, which other replicas can replace.</param>
+/// <param name="IsInStore">
+/// True if the damage affects only the stored state of one replica, which can be rebuilt from other replicas.
+/// </param>
 public sealed record DirectoryDamage(string Message, bool IsInStore);
 
 /// <summary>
-/// Checks the data directory of a stopped node for damage that would prevent or degrade its startup. It uses the same
-/// readers as startup, continues after each finding, and changes nothing. It reads the whole WAL into memory, as
-/// startup does.
+/// Checks the data directory of a stopped node for damage that would prevent or degrade its startup. The audit uses the
+/// same readers as startup, continues after each finding, and changes nothing. The audit reads the whole WAL into
+/// memory, as startup does.
 /// </summary>
 /// <param name="files">The data directory.</param>
 /// <param name="shouldStop">Called between short steps once the log is read. Returns true to end the audit.</param>
@@ -33,7 +35,8 @@ public sealed class DirectoryAudit(IFileSystem files, Func<bool> shouldStop)
         files.Exists(NodeIdentity.FileName) || files.Exists(NodeCore.WalDirectory) || files.Exists(ReplicaStore.Root);
 
     /// <summary>
-    /// Checks the files that startup reads, and then the content of all tables. Returns false if it was stopped early.
+    /// Checks the files that startup reads, and then the content of all tables. Returns false if the audit was stopped
+    /// early.
     /// </summary>
     public bool Run()
     {
@@ -70,7 +73,8 @@ public sealed class DirectoryAudit(IFileSystem files, Func<bool> shouldStop)
         }
     }
 
-    // Returns the directories of the engines that a start would open.
+    // Checks the files of one shard. Returns the directories of the storage engines that the node would open at
+    // startup.
     private List<string> CheckShard(ShardId shard, LogIndex released)
     {
         string directory = ReplicaStore.DirectoryOf(shard);

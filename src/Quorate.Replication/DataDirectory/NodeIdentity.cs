@@ -5,14 +5,14 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The file "identity", which names the owner of a data directory. Its text lines are the format, the cluster, the
-/// node, the directory's id and a CRC-32C. That id is random, and peers know the node by it
+/// node, the directory ID and a CRC-32C. The directory ID is random. Peers record the ID
 /// (<see cref="PeerDirectories"/>), so they can detect a node that has lost its disk.
 /// </summary>
 internal static class NodeIdentity
 {
     public const string FileName = "identity";
     private const string Format = "quorate-data 2";
-    private const string EncryptedFormat = "quorate-data 3"; // Builds that cannot decrypt refuse it.
+    private const string EncryptedFormat = "quorate-data 3"; // Releases without encryption refuse this format.
 
     /// <summary>Checks the file, or writes it if the directory is new.</summary>
     /// <param name="files">The data directory.</param>
@@ -70,7 +70,9 @@ internal static class NodeIdentity
             : throw new CorruptFileException(FileName, 0, "its content is not a valid identity");
     }
 
-    /// <summary>True if the file says that the directory is encrypted; null if it is missing or damaged.</summary>
+    /// <summary>
+    /// True if the file says that the directory is encrypted; null if the file is missing or damaged.
+    /// </summary>
     public static bool? IsEncrypted(IFileSystem files)
     {
         try { return files.Exists(FileName) ? ChecksummedTextFile.Read(files, FileName)[0] == EncryptedFormat : null; }

@@ -5,12 +5,13 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The file "peers", which records the data directory of each node that has ever connected to this one. Raft relies on
-/// stable storage (Raft paper, figure 2). A node that returns with another directory has lost its votes and
-/// acknowledged entries, so its messages must be ignored.
+/// The file "peers", which records the data directory ID of each node that has ever connected to this node. Raft relies
+/// on stable storage (Raft paper, figure 2). A node that reconnects with a different directory ID has lost its votes
+/// and acknowledged entries, so its messages must be ignored.
 /// </summary>
 /// <remarks>
-/// Two nodes that have never connected cannot detect the loss, so all members should run together once.
+/// A node cannot detect the lost disk of a peer that has never connected to it, so all members should be connected to
+/// each other at least once.
 /// </remarks>
 internal sealed class PeerDirectories
 {
@@ -18,7 +19,7 @@ internal sealed class PeerDirectories
     private const string Format = "quorate-peers 1";
     private readonly IFileSystem _files;
 
-    /// <summary>Reads the file, if there is one.</summary>
+    /// <summary>Reads the file, if it exists.</summary>
     /// <exception cref="CorruptFileException">The file is corrupt.</exception>
     public PeerDirectories(IFileSystem files)
     {
@@ -37,13 +38,13 @@ internal sealed class PeerDirectories
         }
     }
 
-    /// <summary>The id of the data directory of each node that has connected to this one.</summary>
+    /// <summary>The id of the data directory of each node that has connected to this node.</summary>
     public ImmutableSortedDictionary<NodeId, ulong> Known { get; private set; } =
         ImmutableSortedDictionary<NodeId, ulong>.Empty;
 
     /// <summary>
-    /// Returns true if the directory id matches the one recorded for the node. For an unknown node, it records the id
-    /// durably and returns true.
+    /// Returns true if the directory ID matches the ID recorded for the node. For an unknown node, this method records
+    /// the ID durably and returns true.
     /// </summary>
     /// <exception cref="DiskException">The write failed, and the node is still unknown.</exception>
     public bool VerifyOrRecord(NodeId node, ulong directory)

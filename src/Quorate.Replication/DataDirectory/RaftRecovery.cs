@@ -13,13 +13,16 @@ internal static class RaftRecovery
         (recovered?.HardState ?? default) with { Commit = LogIndex.Zero },
         new SnapshotMeta(LogPosition.Zero, Membership.Empty), [], LogIndex.Zero);
 
-    /// <summary>The state of a replica whose engine is at its last flush. The WAL has the later entries.</summary>
+    /// <summary>
+    /// Returns the state of a replica whose storage engine holds the state of its last flush. The later entries come
+    /// from the WAL.
+    /// </summary>
     /// <param name="recovered">The replica's records in the node's WAL.</param>
-    /// <param name="flushed">The engine's position.</param>
+    /// <param name="flushed">The log position of the engine's last flush.</param>
     /// <param name="membership">The members as of that position.</param>
     /// <param name="resetLogAt">
-    /// Set if the node crashed after it installed a snapshot and before the WAL recorded that. The engine is then ahead
-    /// of the log. Its state is committed, so the log restarts after it.
+    /// Set if the node crashed after it installed a snapshot and before the WAL recorded the installation. The engine
+    /// is then ahead of the log. The engine's state is committed, so the log must restart after this position.
     /// </param>
     public static RaftState Resume(
         RecoveredShard? recovered, LogPosition flushed, Membership membership, out LogPosition? resetLogAt)

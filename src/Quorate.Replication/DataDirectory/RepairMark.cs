@@ -5,18 +5,19 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The file "damaged" in a shard's directory, which marks generations (numbered directories of the storage engine) as
-/// corrupt. It exists from their quarantine until the rebuilt replica holds every entry that it may have acknowledged.
+/// corrupt. The file exists from the time when those generations are quarantined until the rebuilt replica holds every
+/// entry that it may have acknowledged.
 /// </summary>
 /// <param name="LastDamagedGeneration">The last generation that must not be used.</param>
 /// <param name="VoteFloor">
-/// The last entry that the replica held. It votes for no candidate whose log is behind that.
+/// The last entry that the replica held. The replica votes for no candidate whose log ends before this entry.
 /// </param>
 internal sealed record RepairMark(int LastDamagedGeneration, LogPosition VoteFloor)
 {
     private const string FileName = "damaged";
     private const string Format = "quorate-damaged 2";
 
-    /// <summary>Reads the mark; null if there is none.</summary>
+    /// <summary>Reads the marker; null if there is no marker.</summary>
     /// <exception cref="CorruptFileException">The file is corrupt.</exception>
     public static RepairMark? Read(IFileSystem files, string directory)
     {
@@ -43,7 +44,8 @@ internal sealed record RepairMark(int LastDamagedGeneration, LogPosition VoteFlo
     public static void Delete(IFileSystem files, string directory)
     {
         string path = $"{directory}/{FileName}";
-        if (files.Exists(path)) { files.Delete(path); } // A late job of an earlier replica may have deleted it.
+        // A delayed job of an earlier replica of the shard may already have deleted the file.
+        if (files.Exists(path)) { files.Delete(path); }
         files.SyncDirectory(directory);
     }
 }

@@ -7,9 +7,10 @@ using Quorate.Storage.Wal;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The directory of one shard, with the file "descriptor" and an engine in "gen-N". A received snapshot becomes the
-/// next generation by one rename. Until the old one is deleted both are complete, and the one with the higher flushed
-/// index is used.
+/// The directory of one shard. It contains the file "descriptor", and the storage engine's files in a subdirectory
+/// "gen-N", which is called a generation. A received snapshot becomes the next generation through one atomic rename.
+/// Until the old generation is deleted, both generations are complete, and the generation with the higher flushed index
+/// is used.
 /// </summary>
 internal static class ReplicaStore
 {
@@ -33,7 +34,7 @@ internal static class ReplicaStore
     public static string Incoming(string directory, int number) =>
         $"{directory}/{IncomingPrefix}{number.ToString("D6", CultureInfo.InvariantCulture)}";
 
-    /// <summary>Shards that have a directory, ordered by id.</summary>
+    /// <summary>Returns the shards that have a directory with a descriptor, ordered by ID.</summary>
     public static IEnumerable<ShardId> List(IFileSystem files) =>
         !files.Exists(Root)
             ? []
@@ -43,7 +44,7 @@ internal static class ReplicaStore
                 .Where(shard => files.Exists($"{DirectoryOf(shard)}/{DescriptorFile}"))
                 .Order();
 
-    /// <summary>Creates the shard's directory; durable when this returns.</summary>
+    /// <summary>Creates the shard's directory and descriptor. Both are durable when this method returns.</summary>
     public static void Create(IFileSystem files, ShardDescriptor descriptor, ReplicaId self)
     {
         string directory = DirectoryOf(descriptor.Shard);
@@ -131,8 +132,8 @@ internal static class ReplicaStore
     }
 
     /// <summary>
-    /// Deletes a shard's directory, which is first renamed durably. The caller must have made it durable that the
-    /// replica will not return, and that the WAL has dropped its records.
+    /// Deletes a shard's directory, which is first renamed durably. Before the call, two facts must be durable: that
+    /// the replica has been removed permanently, and that the WAL has dropped the replica's records.
     /// </summary>
     public static void DeleteShard(IFileSystem files, ShardId shard)
     {
@@ -148,7 +149,8 @@ internal static class ReplicaStore
     }
 
     /// <summary>
-    /// Deletes what a crash has left of deleted shards, and of new shards that have no descriptor yet.
+    /// Deletes the directories that a crash has left behind: those of partly deleted shards, and those of new shards
+    /// that have no descriptor yet.
     /// </summary>
     public static void DeleteLeftovers(IFileSystem files)
     {
@@ -160,12 +162,12 @@ internal static class ReplicaStore
         }
     }
 
-    /// <summary>Checks that the WAL exists if there are shards. It changes nothing.</summary>
+    /// <summary>Checks that the WAL exists if there are shards. Changes no files.</summary>
     /// <exception cref="CorruptFileException">There are shards, but no log.</exception>
     public static void CheckHasLog(IFileSystem files, string logDirectory)
     {
-        // The WAL is durable before the first shard is created, and always keeps at least one segment. Without it, this
-        // node would not know its votes or the entries that it has acknowledged.
+        // The WAL is durable before the first shard is created, and always keeps at least one segment. Without the WAL,
+        // this node would not know its votes or the entries that it has acknowledged.
         if (List(files).Any() && (!files.Exists(logDirectory) || !WriteAheadLog.Exists(files, logDirectory)))
         {
             throw new CorruptFileException(logDirectory, 0, "the log is missing, but there are shards");
@@ -184,7 +186,7 @@ internal static class ReplicaStore
     }
 
     /// <summary>
-    /// Durably renames corrupt generations, so that they are out of use but an operator can inspect them.
+    /// Durably renames corrupt generations, so that they are no longer used, but an operator can inspect them.
     /// </summary>
     public static void Quarantine(IFileSystem files, string directory, int through)
     {
@@ -211,15 +213,16 @@ internal static class ReplicaStore
     public static int LastGeneration(IFileSystem files, string directory) => Generations(files.List(directory)).LastOrDefault();
 
     /// <summary>
-    /// Opens the generation with the highest flushed index, and deletes what a crash has left behind.
+    /// Opens the generation with the highest flushed index, and deletes the obsolete generations and temporary
+    /// directories that a crash has left behind.
     /// </summary>
-    /// <param name="files">The disk.</param>
+    /// <param name="files">The file system of the data directory.</param>
     /// <param name="directory">The shard's directory.</param>
     /// <param name="options">The engine's options.</param>
     /// <param name="keys">The state machine's description of its keys.</param>
     /// <param name="cache">The node's block cache.</param>
     /// <param name="released">The index up to which the WAL has dropped entries, because they were flushed.</param>
-    /// <param name="first">Number of the generation that is created if there is none.</param>
+    /// <param name="first">The number of the generation to create if no usable generation exists.</param>
     /// <param name="lastDamaged">The generations up to this number are ignored.</param>
     /// <exception cref="CorruptFileException">
     /// The files are corrupt, or end before <paramref name="released"/>. Nothing was deleted.
@@ -278,7 +281,7 @@ internal static class ReplicaStore
         return generations;
     }
 
-    // Deletes all other generations.
+    // Opens the generation with the highest flushed index, and deletes all other generations.
     private static (StorageEngine Engine, int Generation) OpenMostAdvanced(
         IFileSystem files, string directory, EngineOptions options, EngineKeys keys, BlockCache cache, List<int> generations)
     {

@@ -5,12 +5,12 @@ namespace Quorate.Replication;
 /// <summary>Writes the records of a restored shard, and tracks the highest feature level that they need.</summary>
 internal sealed class SeedWriter(IStoreWriter store, ShardSeed seed) : IStoreWriter
 {
-    // Members are restored at different times, so a new HistoryEpoch (a fresh range of identifiers) takes its time from
-    // the first log entry. The feature level keeps older releases out, because they would apply that entry without
-    // beginning the epoch.
+    // Members are restored at different times, so a new HistoryEpoch (a fresh range of identifiers) takes its start
+    // time from the first log entry. The feature level prevents older releases from opening the shard, because they
+    // would apply that entry without beginning the epoch.
     private int _level = seed.BeginsEpoch ? FeatureLevel.HistoryEpochs : FeatureLevel.First;
 
-    /// <summary>Stores the level, once all records are written.</summary>
+    /// <summary>Stores the required feature level. Call this method after all records are written.</summary>
     public void PutLevel()
     {
         if (_level == FeatureLevel.First) { return; }

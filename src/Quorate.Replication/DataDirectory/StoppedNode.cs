@@ -4,13 +4,15 @@ using Quorate.Storage.Wal;
 
 namespace Quorate.Replication;
 
-/// <summary>What a stopped node holds of a shard.</summary>
-/// <param name="Unconfirmed">The applied entries that the node did not know to be committed.</param>
-/// <param name="HasLeft">True if the replica had been removed from its shard, so that its state may be old.</param>
-/// <param name="IsOnlyVoter">True if no other replica votes, so that this one has every committed entry.</param>
+/// <summary>Describes a stopped node's replica of a shard.</summary>
+/// <param name="Unconfirmed">The number of replayed entries that the node did not know to be committed.</param>
+/// <param name="HasLeft">True if the replica had been removed from its shard, so its state may be stale.</param>
+/// <param name="IsOnlyVoter">True if this replica is the only voter, so it has every committed entry.</param>
 public readonly record struct StoppedReplica(ulong Unconfirmed, bool HasLeft, bool IsOnlyVoter)
 {
-    /// <summary>The last entry in its state, if the next one needed damaged data; otherwise null.</summary>
+    /// <summary>
+    /// The last applied index, if the replay stopped because the next entry needed damaged data; otherwise null.
+    /// </summary>
     public LogIndex? StoppedAfter { get; init; }
 }
 
@@ -27,26 +29,34 @@ public sealed class StoppedNode : IDisposable
 
     private StoppedNode(Host host, NodeCore node) => (_host, _node) = (host, node);
 
-    /// <summary>The keyspaces and their placement, as far as the node knew them.</summary>
+    /// <summary>The keyspaces and their placement, according to the node's last known state.</summary>
     public ShardMap Map => _node.Map;
 
-    /// <summary>The shards that <see cref="Find"/> finds.</summary>
+    /// <summary>The shards for which <see cref="Find"/> returns a replica.</summary>
     public IEnumerable<ShardId> Shards => _replicas.Keys;
 
     /// <summary>Reads the log, and applies it to a copy of the replicas.</summary>
-    /// <param name="directory">The data directory. It is only read.</param>
-    /// <param name="copy">A copy of its shards and of its file "peers". Tables and value files are only read.</param>
+    /// <param name="directory">The data directory, which is not modified.</param>
+    /// <param name="copy">
+    /// A writable copy of the data directory's shards and of its file "peers". The existing table and value files in
+    /// the copy are not modified.
+    /// </param>
     /// <param name="config">The node's ids and state machines.</param>
     /// <param name="newFiber">Creates the fiber for a long command.</param>
-    /// <param name="beforeSlice">Is called before each slice of a shard's log. It may throw to cancel.</param>
+    /// <param name="beforeSlice">
+    /// Called before each batch of a shard's entries is applied. The callback may throw to cancel the replay.
+    /// </param>
     /// <param name="added">Entries to apply after the log, built by <see cref="NextEntry"/> in an earlier call.</param>
     /// <param name="skipsDamage">True to end the replay of a shard before an entry that needs damaged data.</param>
-    /// <exception cref="CorruptFileException">The log is damaged, or a table that an entry needs.</exception>
+    /// <exception cref="CorruptFileException">
+    /// The log is damaged, or a table that an entry needs is damaged.
+    /// </exception>
     public static StoppedNode Open(
         IFileSystem directory, IFileSystem copy, NodeConfig config, Func<Action, IFiber> newFiber,
         Action<ShardId> beforeSlice, IReadOnlyDictionary<ShardId, LogEntry> added, bool skipsDamage = false)
     {
-        if (skipsDamage) { config = config with { SliceBytes = 1 }; } // Only a whole slice becomes visible.
+        // Apply one entry per batch, because only a whole batch becomes visible to readers.
+        if (skipsDamage) { config = config with { SliceBytes = 1 }; }
         ReplicaStore.CheckHasLog(directory, NodeCore.WalDirectory);
         WalRecovery log = WriteAheadLog.Read(directory, NodeCore.WalDirectory);
         ImmutableArray<RecoveredShard> committed =
@@ -79,14 +89,16 @@ public sealed class StoppedNode : IDisposable
         return stopped;
     }
 
-    /// <summary>What the node holds of a shard; null if it has no replica, or a damaged or empty one.</summary>
+    /// <summary>Describes the node's replica of a shard; null if the replica is missing, damaged or empty.</summary>
     public StoppedReplica? Find(
         ShardId shard) => _replicas.TryGetValue(shard, out StoppedReplica replica) ? replica : null;
 
     /// <summary>Opens the state of a shard that <see cref="Find"/> has found.</summary>
     public IReadView OpenView(ShardId shard) => _node.FindAny(shard)!.Engine.OpenReadView();
 
-    /// <summary>Builds the entry that would follow the shard's log. It does not advance the shard's clock.</summary>
+    /// <summary>
+    /// Builds the entry that would follow the shard's log. The entry does not advance the shard's clock.
+    /// </summary>
     public LogEntry NextEntry(ShardId shard, ReadOnlyMemory<byte> command)
     {
         Replica replica = _node.FindAny(shard)!;
@@ -99,7 +111,8 @@ public sealed class StoppedNode : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        // A job holds its files open until it is completed. After this failure, a replica starts no other job.
+        // A job keeps its files open until the job is completed, so each pending job is completed with a failure. After
+        // this kind of failure, a replica starts no further job.
         var failure = new DiskException(DiskFault.InUse, "run", "a job", "the member is closing");
         foreach (NodeJob job in _host.Jobs.ToArray()) { _node.SystemLoop.JobDone(job, failure); }
         _host.Jobs.Clear();
@@ -145,7 +158,8 @@ public sealed class StoppedNode : IDisposable
     private static bool IsOnlyVoter(Replica replica) =>
         !replica.IsTombstoned && replica.Membership.Voters.SequenceEqual([replica.Id]);
 
-    // Flushes bound the memory. Compactions could rewrite the whole store, so they run only if an entry may need them.
+    // Flushes always run, because they bound memory use. Compactions could rewrite the whole store, so they run only if
+    // the replay has made no progress and may be waiting for a compaction.
     private void RunJobs(bool withCompactions)
     {
         while (_host.Jobs.Find(job => withCompactions || !job.IsCompaction) is { } job)

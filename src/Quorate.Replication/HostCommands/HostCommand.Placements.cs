@@ -15,27 +15,27 @@ internal static partial class HostCommand
     private const byte PlaceKind = 7;
     private const byte ReportMembersKind = 8;
 
-    // From FeatureLevel.Copies on.
+    // These kinds require FeatureLevel.Copies.
     private const byte DescribeKind = 9;
     private const byte MoveKind = 10;
 
-    // It needs no feature level: a recovery sends it only when all surviving members support it.
+    // This kind requires no feature level, because a recovery sends it only when all surviving members support it.
     private const byte ReinstateKind = 16;
 
-    // From FeatureLevel.ObjectKeyspaces on.
+    // This kind requires FeatureLevel.ObjectKeyspaces.
     private const byte AddVolumeKind = 17;
 
-    // From FeatureLevel.AvailableKeyspaces on.
+    // This kind requires FeatureLevel.AvailableKeyspaces.
     private const byte SiteKind = 18;
 
-    // From FeatureLevel.StandbyMembers on.
+    // These kinds require FeatureLevel.StandbyMembers.
     private const byte MakeStandbyKind = 21;
     private const byte SwitchoverKind = 22;
 
-    // From FeatureLevel.RequiredEncryption on.
+    // This kind requires FeatureLevel.RequiredEncryption.
     private const byte ReportEncryptionKind = 24;
 
-    // From FeatureLevel.DistributedStandby on.
+    // These kinds require FeatureLevel.DistributedStandby.
     private const byte DistributeStandbyKind = 50;
     private const byte StandbyMoveKind = 51;
 
@@ -45,7 +45,7 @@ internal static partial class HostCommand
     /// <summary>Creates the placement map. No body.</summary>
     public static readonly ReadOnlyMemory<byte> BeginPlacements = NewCommand(BeginPlacementsKind).WrittenMemory;
 
-    /// <summary>Body: shard varuint | node u64 | part u8.</summary>
+    /// <summary>Sets a node's desired role in a shard. Body: shard varuint | node u64 | role u8.</summary>
     public static ReadOnlyMemory<byte> Place(PlacementChange.Place change)
     {
         ByteWriter command = NewCommand(PlaceKind);
@@ -56,15 +56,16 @@ internal static partial class HostCommand
     }
 
     /// <summary>
-    /// True for a command that must be serialized with membership changes, because those are validated against the
-    /// placement map.
+    /// True for a command that must not be in flight at the same time as a membership change, because membership
+    /// changes are validated against the placement map.
     /// </summary>
     public static bool IsPlacement(ReadOnlySpan<byte> command) =>
         command is [0, PlaceKind or MoveKind or AddVolumeKind or SiteKind or BeginSplitKind or MakeStandbyKind
             or SwitchoverKind or GrowthKind or StandbyMoveKind, ..];
 
     /// <summary>
-    /// Body: shard varuint | expected version varuint | applied index varuint | members, as placements.
+    /// Reports a shard's actual members. Body: shard varuint | expected version varuint | applied index varuint |
+    /// members, encoded by <see cref="Placement.WriteAll"/>.
     /// </summary>
     public static ReadOnlyMemory<byte> ReportMembers(PlacementChange.Report report)
     {
@@ -77,8 +78,8 @@ internal static partial class HostCommand
     }
 
     /// <summary>
-    /// Body: node u64 | zone text | weight varuint. From <see cref="FeatureLevel.Labels"/> on, the labels may follow as
-    /// one text, separated by commas.
+    /// Describes a member. Body: node u64 | zone text | weight varuint. Since <see cref="FeatureLevel.Labels"/>, the
+    /// member's labels may follow as one comma-separated text.
     /// </summary>
     public static ReadOnlyMemory<byte> DescribeMember(PlacementChange.Describe change)
     {
@@ -90,7 +91,10 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Body: shard varuint | expected version varuint | to u64 | from u64.</summary>
+    /// <summary>
+    /// Moves a replica to another node. Body: shard varuint | expected version varuint | target node u64 | source node
+    /// u64.
+    /// </summary>
     public static ReadOnlyMemory<byte> Move(PlacementChange.Move change, bool isStandby = false)
     {
         ByteWriter command = NewCommand(isStandby ? StandbyMoveKind : MoveKind);
@@ -101,7 +105,10 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Body: shard varuint | expected version varuint | replicas, as placements.</summary>
+    /// <summary>
+    /// See <see cref="PlacementChange.Reinstate"/>. Body: shard varuint | expected version varuint | replicas, encoded
+    /// as a list of <see cref="Placement"/>.
+    /// </summary>
     public static ReadOnlyMemory<byte> Reinstate(PlacementChange.Reinstate change)
     {
         ByteWriter command = NewCommand(ReinstateKind);
@@ -109,7 +116,10 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Body: first shard varuint | expected volumes varuint | coded u8 | n varuint, n x node u64.</summary>
+    /// <summary>
+    /// Adds a volume to a keyspace. Body: the keyspace's first shard varuint | expected volume count varuint | is
+    /// erasure-coded u8 | n varuint, n x node u64.
+    /// </summary>
     public static ReadOnlyMemory<byte> AddVolume(PlacementChange.AddVolume change)
     {
         ByteWriter command = NewCommand(AddVolumeKind);
@@ -122,8 +132,8 @@ internal static partial class HostCommand
     }
 
     /// <summary>
-    /// Body: shard varuint | filled u8. From <see cref="FeatureLevel.SiteQuorums"/> on, the members of a replacement
-    /// may follow, each as u64.
+    /// Updates a site (an independent full copy of a keyspace). Body: shard varuint | is caught up u8. Since
+    /// <see cref="FeatureLevel.SiteQuorums"/>, the members of a replacement site may follow, each as u64.
     /// </summary>
     public static ReadOnlyMemory<byte> UpdateSite(PlacementChange.Site change)
     {
@@ -134,22 +144,22 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Body: node u64.</summary>
+    /// <summary>See <see cref="PlacementChange.StandBy"/>. Body: node u64.</summary>
     public static ReadOnlyMemory<byte> MakeStandby(NodeId learner) => WithNode(MakeStandbyKind, learner);
 
-    /// <summary>Body: node u64.</summary>
+    /// <summary>See <see cref="PlacementChange.Switch"/>. Body: node u64.</summary>
     public static ReadOnlyMemory<byte> Switchover(NodeId to) => WithNode(SwitchoverKind, to);
 
-    /// <summary>Body: node u64.</summary>
+    /// <summary>See <see cref="PlacementChange.Encrypts"/>. Body: node u64.</summary>
     public static ReadOnlyMemory<byte> ReportEncryption(NodeId member) => WithNode(ReportEncryptionKind, member);
 
     /// <summary>
-    /// Decodes a change of the map; null for any other command. A peer may send anything, so a malformed command gives
-    /// null too.
+    /// Decodes a change of the placement map. Returns null for any other command. Commands from peers are untrusted, so
+    /// a malformed command also returns null.
     /// </summary>
     /// <param name="command">The command.</param>
     /// <param name="cluster">The members of the cluster group as of the command's entry.</param>
-    /// <param name="level">The entry's feature level. A command that needs a higher level gives null.</param>
+    /// <param name="level">The entry's feature level. The result is null if the command needs a higher level.</param>
     public static PlacementChange? ReadPlacementChange(ReadOnlySpan<byte> command, ImmutableArray<Placement> cluster, int level)
     {
         if (command is [0, BeginPlacementsKind]) { return new PlacementChange.Cluster(cluster, ActivatesMap: true); }

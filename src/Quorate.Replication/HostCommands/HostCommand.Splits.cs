@@ -4,9 +4,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The commands of a split, in which a parent shard gives some of its hash slots to a new child shard. The steps go
-/// into the parent's log. Requests and reports go to the cluster group, which stores the cluster's metadata. Below
-/// <see cref="FeatureLevel.Splits"/> they have no effect.
+/// The commands of a split, in which a parent shard gives some of its hash slots to a new child shard. The steps of a
+/// split are entries in the parent's log. Requests for a split and progress reports are proposed to the cluster group,
+/// which stores the cluster's metadata. Below <see cref="FeatureLevel.Splits"/> these commands have no effect.
 /// </summary>
 internal static partial class HostCommand
 {
@@ -15,22 +15,22 @@ internal static partial class HostCommand
     private const byte SplitKind = 13;
     private const byte TrimKind = 14;
 
-    // From FeatureLevel.AutomaticSplits on.
+    // This kind requires FeatureLevel.AutomaticSplits.
     private const byte BeginSplitKind = 19;
 
-    // From FeatureLevel.KeyspaceGrowth on.
+    // These kinds require FeatureLevel.KeyspaceGrowth.
     private const byte ConvertRowsKind = 60;
     private const byte GrowthKind = 61;
 
-    /// <summary>Calls <see cref="ISplitMachine.ConvertRows"/>. No body.</summary>
+    /// <summary>Encodes the command that calls <see cref="ISplitMachine.ConvertRows"/>. No body.</summary>
     public static ReadOnlyMemory<byte> ConvertRows() => NewCommand(ConvertRowsKind).WrittenMemory;
 
-    /// <summary>True for a command of <see cref="ConvertRows"/>.</summary>
+    /// <summary>True for a command that <see cref="ConvertRows"/> has encoded.</summary>
     public static bool IsConvertRows(ReadOnlySpan<byte> command) => command is [0, ConvertRowsKind];
 
     /// <summary>
-    /// To the cluster group: a step of adding shards to a keyspace. Body: first shard varuint | step u8 | percent
-    /// varuint | number of members declared lost varuint.
+    /// Encodes a step of adding shards to a keyspace, for the cluster group. Body: the keyspace's first shard varuint |
+    /// step u8 | percent converted varuint | number of members declared lost varuint.
     /// </summary>
     public static ReadOnlyMemory<byte> Growth(PlacementChange.Growth growth)
     {
@@ -42,7 +42,10 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>To the cluster group. Body: shard varuint | the new shard's first slot varuint.</summary>
+    /// <summary>
+    /// Encodes the request for a split, for the cluster group. Body: shard varuint | the new shard's first slot
+    /// varuint.
+    /// </summary>
     public static ReadOnlyMemory<byte> BeginSplit(PlacementChange.BeginSplit split)
     {
         ByteWriter command = NewCommand(BeginSplitKind);
@@ -51,7 +54,7 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>To the cluster group. Body: child varuint | stage u8.</summary>
+    /// <summary>Encodes a progress report of a split, for the cluster group. Body: child varuint | stage u8.</summary>
     public static ReadOnlyMemory<byte> ReportSplit(PlacementChange.Split report)
     {
         ByteWriter command = NewCommand(ReportSplitKind);
@@ -61,7 +64,8 @@ internal static partial class HostCommand
     }
 
     /// <summary>
-    /// A step of a split. Body: child varuint | first slot varuint | initial voters: n varuint, n x u64.
+    /// Encodes a step of a split, for the parent's log. Body: child varuint | first slot varuint | initial voters: n
+    /// varuint, n x u64.
     /// </summary>
     public static ReadOnlyMemory<byte> Split(SplitStep step)
     {
@@ -80,11 +84,12 @@ internal static partial class HostCommand
     }
 
     /// <summary>
-    /// True if the command needs its own entry, because it reopens the state machine or moves its rows.
+    /// True if the command needs its own entry, because applying the command reopens the state machine or moves the
+    /// state machine's rows.
     /// </summary>
     public static bool NeedsOwnEntry(ReadOnlySpan<byte> command) => command is [0, SplitKind or ConvertRowsKind, ..];
 
-    /// <summary>Decodes a step of a split; null for any other command, or if a peer has sent a malformed one.</summary>
+    /// <summary>Decodes a step of a split. Returns null for any other command, and for a malformed command.</summary>
     public static SplitStep? ReadSplit(ReadOnlySpan<byte> command)
     {
         if (command is not [0, PrepareSplitKind or SplitKind or TrimKind, ..]) { return null; }
@@ -141,5 +146,5 @@ internal enum SplitStepKind
 /// <param name="Kind">The step.</param>
 /// <param name="Child">The new shard.</param>
 /// <param name="Slot">The new shard's first slot.</param>
-/// <param name="Nodes">The nodes of its initial voters. Empty to abandon the split.</param>
+/// <param name="Nodes">The nodes of the new shard's initial voters. An empty list abandons the split.</param>
 internal sealed record SplitStep(SplitStepKind Kind, ShardId Child, int Slot, ImmutableArray<NodeId> Nodes);

@@ -5,12 +5,12 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Commands that the replication layer applies itself. They are forwarded, deduplicated and answered like all commands,
-/// but never reach the state machine. They begin with the byte 0, which no command or key of a state machine does.
-/// Layout: 0 | kind u8 | body.
+/// but never reach the state machine. They begin with the byte 0. No command or key of a state machine begins with that
+/// byte. Layout: 0 | kind u8 | body.
 /// </summary>
 /// <remarks>
-/// In entries below <see cref="FeatureLevel.HostChecks"/> they have no effect, because an older build passes them to
-/// its state machine, which refuses them.
+/// In entries below <see cref="FeatureLevel.HostChecks"/>, host commands have no effect, because an older release
+/// passes such a command to its state machine, which refuses the command.
 /// </remarks>
 internal static partial class HostCommand
 {
@@ -28,13 +28,15 @@ internal static partial class HostCommand
     /// </summary>
     public static readonly ReadOnlyMemory<byte> Freeze = NewCommand(FreezeKind).WrittenMemory;
 
-    /// <summary>Tells the first shard that the cluster group now stores those records. No body.</summary>
+    /// <summary>
+    /// Tells the first shard that the cluster group now stores the member and keyspace records. No body.
+    /// </summary>
     public static readonly ReadOnlyMemory<byte> CompleteMove = NewCommand(CompleteMoveKind).WrittenMemory;
 
     /// <summary>True for a host command.</summary>
     public static bool IsHostCommand(ReadOnlySpan<byte> command) => command is [0, ..];
 
-    /// <summary>Begins a consistency check, which replaces the previous one. Body: hash format varuint.</summary>
+    /// <summary>Begins a consistency check, which replaces the previous check. Body: hash format varuint.</summary>
     public static ReadOnlyMemory<byte> BeginCheck(int hashFormat)
     {
         ByteWriter command = NewCommand(BeginCheckKind);
@@ -82,26 +84,34 @@ internal static partial class HostCommand
         return command.WrittenMemory;
     }
 
-    /// <summary>Returns the time in a command of <see cref="BeginEpoch"/>; null for any other command.</summary>
+    /// <summary>
+    /// Returns the time from a command that <see cref="BeginEpoch"/> has encoded; null for any other command.
+    /// </summary>
     public static long? ReadEpoch(ReadOnlySpan<byte> command) =>
         command is [0, EpochKind, .. var body] ? (long)new ByteReader(body).VarUInt() : null;
 
-    /// <summary>Takes a step of a <see cref="Cleanup"/>. Body: its number u8 | position.</summary>
+    /// <summary>
+    /// Encodes one step of a <see cref="Cleanup"/>. Body: the cleanup's number u8 | the position at which to continue.
+    /// </summary>
     public static ReadOnlyMemory<byte> CleanUp(int number, ReadOnlySpan<byte> position) =>
         (byte[])[0, CleanUpKind, (byte)number, .. position];
 
-    /// <summary>Returns the body of a command of <see cref="CleanUp"/>; empty for any other command.</summary>
+    /// <summary>
+    /// Returns the body of a command that <see cref="CleanUp"/> has encoded; empty for any other command.
+    /// </summary>
     public static ReadOnlySpan<byte> ReadCleanUp(ReadOnlySpan<byte> command) =>
         command is [0, CleanUpKind, .. var body] ? body : default;
 
-    /// <summary>True for <see cref="Freeze"/>, which must be serialized with membership changes.</summary>
+    /// <summary>
+    /// True for <see cref="Freeze"/>, which must not be in flight at the same time as a membership change.
+    /// </summary>
     public static bool IsFreeze(ReadOnlySpan<byte> command) => command is [0, FreezeKind];
 
     /// <summary>
     /// Applies a step of moving the member and keyspace records to the cluster group, and returns the new location of
-    /// the records. It returns the same object if nothing changes.
+    /// the records. Returns <paramref name="before"/> if nothing changes.
     /// </summary>
-    /// <param name="command">The command. An unknown one changes nothing.</param>
+    /// <param name="command">The command. An unknown command changes nothing.</param>
     /// <param name="voters">The voters as of the command's entry.</param>
     /// <param name="before">The location before the command.</param>
     /// <param name="store">Receives the adopted records.</param>
@@ -121,7 +131,9 @@ internal static partial class HostCommand
     }
 
     /// <summary>Applies a command of a consistency check, and returns the check's new state.</summary>
-    /// <param name="command">The command. A peer may send anything, so a malformed one changes nothing.</param>
+    /// <param name="command">
+    /// The command. Commands from peers are untrusted, so a malformed command changes nothing.
+    /// </param>
     /// <param name="index">The index of the command's entry.</param>
     /// <param name="voters">The voters as of that entry.</param>
     /// <param name="last">The check's state before the command.</param>

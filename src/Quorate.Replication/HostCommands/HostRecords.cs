@@ -14,18 +14,20 @@ internal static class HostRecords
     /// <summary>Key of the membership as of the applied index.</summary>
     public static ReadOnlySpan<byte> MembershipKey => [0, (byte)'M'];
 
-    /// <summary>Key of the highest feature level of an applied entry: varint.</summary>
+    /// <summary>Key of the highest feature level among the applied entries. The value is a varuint.</summary>
     public static ReadOnlySpan<byte> LevelKey => [0, (byte)'L'];
 
-    /// <summary>Key of the last comparison of replicas: a <see cref="StateCheck"/>.</summary>
+    /// <summary>
+    /// Key of the last consistency check between the replicas. The value is a <see cref="StateCheck"/>.
+    /// </summary>
     public static ReadOnlySpan<byte> CheckKey => [0, (byte)'C'];
 
     /// <summary>Key of the <see cref="ClusterRecordsLocation"/>.</summary>
     public static ReadOnlySpan<byte> ClusterKey => [0, (byte)'B'];
 
     /// <summary>
-    /// Key of the cluster group's full members without a vote: n varuint, n x replica u64. It is absent if there are
-    /// none.
+    /// Key of the cluster group's non-voting full members, which are unrelated to the standby region. The value is: n
+    /// varuint, n x replica u64. The key is absent if there are no such members.
     /// </summary>
     public static ReadOnlySpan<byte> StandbysKey => [0, (byte)'S'];
 
@@ -33,15 +35,18 @@ internal static class HostRecords
     public static ReadOnlySpan<byte> SplitKey => [0, (byte)'H'];
 
     /// <summary>
-    /// Upper bound of the keys that start with <see cref="SplitKey"/>. They hold those initial records of a split's new
-    /// shard that belong to no hash slot.
+    /// The exclusive upper bound of the keys that start with <see cref="SplitKey"/>. Those keys hold the initial
+    /// records of a split's new shard that belong to no hash slot.
     /// </summary>
     public static ReadOnlySpan<byte> SplitUpper => [0, (byte)'H' + 1];
 
     /// <summary>Key of the shard's <see cref="RestoreState"/>.</summary>
     public static ReadOnlySpan<byte> RestoreKey => [0, (byte)'R'];
 
-    /// <summary>Upper bound of that key and of the pieces of a large record, which follow it.</summary>
+    /// <summary>
+    /// The exclusive upper bound of <see cref="RestoreKey"/> and of the keys after it, which hold the pieces of a large
+    /// record.
+    /// </summary>
     public static ReadOnlySpan<byte> RestoreUpper => [0, (byte)'R' + 1];
 
     private const int AppliedKeyBytes = 10;
@@ -52,7 +57,7 @@ internal static class HostRecords
     /// <summary>Upper bound of the records of applied commands.</summary>
     public static ReadOnlySpan<byte> AppliedUpper => [0, (byte)'D' + 1];
 
-    /// <summary>Key of the record of the commands that the entry at this index applied.</summary>
+    /// <summary>Returns the key of the record that lists the commands which the entry at this index applied.</summary>
     public static ReadOnlySpan<byte> AppliedKey(LogIndex index, Span<byte> buffer)
     {
         buffer[0] = 0;
@@ -69,8 +74,8 @@ internal static class HostRecords
     /// </summary>
     public static void WriteMembership(ByteWriter writer, Membership membership, IReadOnlyDictionary<ReplicaId, NodeId> places)
     {
-        // The table also maps former members and unknown senders to their nodes, so that they get replies. Those
-        // mappings differ between replicas, and are not stored.
+        // The dictionary also maps former members and unknown senders to their nodes, so that replies can reach them.
+        // Those mappings differ between replicas, so they are not stored.
         List<KeyValuePair<ReplicaId, NodeId>> members = [.. places.Where(place => membership.Contains(place.Key))];
         writer.U8(1);
         writer.VarUInt((ulong)members.Count);
@@ -83,7 +88,9 @@ internal static class HostRecords
         MembershipCodec.Encode(membership, writer);
     }
 
-    /// <summary>Reads what <see cref="WriteMembership"/> wrote; false if it is malformed.</summary>
+    /// <summary>
+    /// Decodes the record that <see cref="WriteMembership"/> has encoded. Returns false if the record is malformed.
+    /// </summary>
     public static bool TryReadMembership(
         ReadOnlySpan<byte> bytes, out Membership? membership, SortedList<ReplicaId, NodeId> places)
     {
@@ -95,7 +102,7 @@ internal static class HostRecords
         return MembershipCodec.TryDecode(ref reader, out membership) && reader.AtEnd;
     }
 
-    /// <summary>Reads the cluster group's full members without a vote. Other groups have none.</summary>
+    /// <summary>Reads the cluster group's non-voting full members. The result is empty for other groups.</summary>
     public static ImmutableSortedSet<ReplicaId> ReadStandbys(IStoreReader store)
     {
         if (!store.TryGet(StandbysKey, out ReadOnlySpan<byte> record)) { return []; }
@@ -128,7 +135,10 @@ internal static class HostRecords
     }
 
     /// <summary>Reads a context into <paramref name="places"/>. An empty context adds nothing.</summary>
-    /// <returns>The command that requested the change, and is applied with it; null if there is none.</returns>
+    /// <returns>
+    /// The command that requested the change, which is applied together with the change; null if there is no such
+    /// command.
+    /// </returns>
     public static QueuedCommand? ReadChangeContext(ReadOnlyMemory<byte> context, SortedList<ReplicaId, NodeId> places)
     {
         if (context.IsEmpty) { return null; }

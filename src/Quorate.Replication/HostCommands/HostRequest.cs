@@ -1,7 +1,8 @@
 namespace Quorate.Replication;
 
 /// <summary>
-/// A command that the node proposes itself. The reply is ignored, because the state shows the result.
+/// A command that the node proposes on its own behalf. The reply is ignored, because the result is visible in the
+/// replicated state.
 /// </summary>
 internal sealed class HostRequest(Action<RequestOutcome> completed) : ProposeRequest
 {

@@ -3,21 +3,21 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The replicas that wait to apply entries. The queue serves the keyspace that has used the least time for its weight,
-/// regardless of its number of shards (start-time fair queueing; Goyal, Vin and Cheng, 1996).
+/// The replicas that wait to apply entries. The queue serves the keyspace that has used the least apply time relative
+/// to its weight, regardless of the keyspace's number of shards (start-time fair queueing; Goyal, Vin and Cheng, 1996).
 /// </summary>
 internal sealed class ApplyQueue
 {
     private readonly Dictionary<ShardId, Account> _accounts = [];
     private readonly PriorityQueue<Account, (long Used, long Order)> _waiting = new();
-    private Account? _current; // Invariant: it is set only between Dequeue and Charge.
+    private Account? _current; // Non-null only between Dequeue and Charge.
     private long _virtualTime;
     private long _order;
 
     /// <summary>True if no replica waits.</summary>
     public bool IsEmpty => _waiting.Count == 0;
 
-    /// <summary>Adds a replica, unless it waits already.</summary>
+    /// <summary>Adds a replica, unless the replica is already queued.</summary>
     public void Add(Replica replica, KeyspaceList keyspaces)
     {
         if (replica.IsInApplyQueue) { return; }
@@ -33,7 +33,9 @@ internal sealed class ApplyQueue
         _waiting.Enqueue(account, (account.VirtualTime, _order++));
     }
 
-    /// <summary>Takes the next replica. <see cref="Charge"/> must follow before any other call.</summary>
+    /// <summary>
+    /// Removes and returns the next replica. The caller must call <see cref="Charge"/> before any other method.
+    /// </summary>
     public Replica Dequeue()
     {
         Invariant.Holds(_current is null, $"the previous replica was not charged");
@@ -44,7 +46,7 @@ internal sealed class ApplyQueue
         return replica;
     }
 
-    /// <summary>Charges the time that the replica has used to its keyspace.</summary>
+    /// <summary>Charges the apply time of the last dequeued replica to that replica's keyspace.</summary>
     public void Charge(long microseconds)
     {
         Account account = _current!;

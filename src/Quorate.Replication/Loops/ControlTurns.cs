@@ -3,17 +3,18 @@ using System.Collections.Immutable;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Runs stop-the-world work on a node's event loops. In such a control turn, the system loop (loop 0) pauses all other
-/// loops (the data loops), and then runs work that needs their replicas. It keeps serving while it waits for them to
-/// pause. With only one loop, the work runs at once.
+/// Runs stop-the-world work on a node's event loops. A turn is one iteration of an event loop. In a control turn, the
+/// system loop (loop 0) pauses all other loops (the data loops), and then runs work that needs their replicas. The
+/// system loop keeps serving its own shards while it waits for the data loops to pause. If there is only one loop, the
+/// work runs immediately.
 /// </summary>
 internal sealed class ControlTurns(NodeCore node)
 {
-    private const int FirstTimeoutTicks = 2; // The first tick may be almost over.
+    private const int FirstTimeoutTicks = 2; // Two ticks, because the current tick may be almost over.
 
     private readonly ImmutableArray<ShardLoop> _dataLoops = node.Loops[1..];
     private readonly List<Action> _work = [];
-    // The loops that did not pause before the last deadline.
+    // The data loops that did not pause before the last deadline. They are called late loops below.
     private readonly List<ShardLoop> _lateLoops = [];
     private bool _arePaused = true; // No data loop runs while the node opens.
     private long? _deadline;
@@ -29,13 +30,13 @@ internal sealed class ControlTurns(NodeCore node)
     /// <summary>True while work waits for a control turn.</summary>
     public bool HasWork => _work.Count > 0;
 
-    /// <summary>True while a data loop has yet to pause. That loop wakes the system loop when it does.</summary>
+    /// <summary>True while a data loop has not paused yet. That loop wakes the system loop when it pauses.</summary>
     public bool IsWaitingForPause => _deadline is not null || _lateLoops.Count > 0;
 
-    /// <summary>The number of control turns so far. Any thread may read it.</summary>
+    /// <summary>The number of control turns so far. Safe to read from any thread.</summary>
     public long Count { get; private set; }
 
-    /// <summary>The total time that their work has taken. Any thread may read it.</summary>
+    /// <summary>The total duration of the work in all control turns. Safe to read from any thread.</summary>
     public long Microseconds { get; private set; }
 
     /// <summary>Runs the work now or in the next control turn. Equal delegates are queued only once.</summary>
@@ -45,7 +46,7 @@ internal sealed class ControlTurns(NodeCore node)
         else if (!_work.Contains(work)) { _work.Add(work); }
     }
 
-    /// <summary>Pauses the data loops, and runs the waiting work once all have paused.</summary>
+    /// <summary>Pauses the data loops, and runs the waiting work once all data loops have paused.</summary>
     public void Advance()
     {
         if (!HasWork || !AreLateLoopsReady()) { return; }
@@ -57,7 +58,7 @@ internal sealed class ControlTurns(NodeCore node)
     }
 
     // Returns true once every late loop has been able to pause. Until then, a late loop that pauses is resumed at once,
-    // because the remaining ones may be stalled.
+    // because the other late loops may be stalled.
     private bool AreLateLoopsReady()
     {
         if (_lateLoops.Count == 0) { return true; }
@@ -68,7 +69,8 @@ internal sealed class ControlTurns(NodeCore node)
         return false;
     }
 
-    // The timeout doubles, because two loops with long turns might otherwise never pause at the same time.
+    // Resumes the paused loops and postpones the work, because some loops did not pause in time. The timeout doubles up
+    // to a limit, because two loops with long turns might otherwise never be paused at the same time.
     private void Postpone()
     {
         Probes.ControlPostponed.Hit();

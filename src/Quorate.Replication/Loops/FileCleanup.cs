@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Deletes unused files in jobs. Windows refuses that while a view or another program has one of them open, so such a
-/// job is repeated at growing intervals. After any other failure, the node's next start deletes what is left.
+/// Deletes unused files in background jobs. Windows refuses to delete a file while a read view or another program has
+/// the file open, so a job that fails for that reason is retried with exponential backoff. After any other failure, the
+/// remaining files are deleted when the node restarts.
 /// </summary>
 internal sealed class FileCleanup(ShardLoop loop)
 {
@@ -12,10 +13,10 @@ internal sealed class FileCleanup(ShardLoop loop)
 
     private readonly PriorityQueue<Action, long> _retries = new();
 
-    /// <summary>Starts a deletion, which must be safe to repeat.</summary>
+    /// <summary>Starts a deletion, which must be idempotent.</summary>
     public void Run(string name, Action delete) => Run(name, delete, electionTimeouts: 1);
 
-    /// <summary>Repeats the deletions that are due.</summary>
+    /// <summary>Retries the deletions that are due.</summary>
     public void Tick()
     {
         while (_retries.TryPeek(out _, out long due) && due <= loop.Now) { _retries.Dequeue()(); }

@@ -3,21 +3,23 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Flow control: limits the uncommitted bytes of each keyspace to one window, which its busy leaders on this event loop
-/// share. The WAL and the peer connections serve entries in order, so a keyspace with many shards or clients would
-/// otherwise delay all other keyspaces.
+/// Flow control: limits the uncommitted bytes of each keyspace to one window. The keyspace's busy leaders on this event
+/// loop share that window equally. The WAL and the peer connections serve entries in order, so a keyspace with many
+/// shards or clients would otherwise delay all other keyspaces.
 /// </summary>
 internal sealed class KeyspaceWindows(ShardLoop loop)
 {
-    private const int BusyFraction = 256; // A leader with at most this fraction of the window is not busy.
+    private const int BusyFraction = 256; // A leader is busy if its commands exceed 1/256 of the window.
 
     // The busy leaders of each keyspace, in the current and in the previous heartbeat interval.
     private Dictionary<ShardId, HashSet<ShardId>> _busyLeaders = [];
     private Dictionary<ShardId, HashSet<ShardId>> _previousBusyLeaders = [];
 
-    /// <summary>Returns the limit on a leader's uncommitted bytes, at which it must wait for a commit.</summary>
+    /// <summary>
+    /// Returns the limit on a leader's uncommitted bytes. At this limit, the leader must wait for a commit.
+    /// </summary>
     /// <param name="leader">The leader.</param>
-    /// <param name="bytes">The size of its uncommitted and waiting commands.</param>
+    /// <param name="bytes">The size of the leader's uncommitted and waiting commands.</param>
     public long ShareOf(Replica leader, long bytes)
     {
         long window = loop.Config.KeyspaceWindowBytes;
@@ -34,7 +36,8 @@ internal sealed class KeyspaceWindows(ShardLoop loop)
     }
 
     /// <summary>
-    /// Restarts the count of busy leaders in each heartbeat interval. The previous count stays in effect.
+    /// Restarts the count of busy leaders once per heartbeat interval. The previous interval's count remains a lower
+    /// bound during the new interval.
     /// </summary>
     public void Tick()
     {

@@ -16,22 +16,25 @@ public sealed class LogBatch
     /// <summary>The records that the host writes.</summary>
     public WalBatch Records { get; } = new();
 
-    /// <summary>The index of the loop to which the batch returns.</summary>
+    /// <summary>
+    /// The index of the event loop that submitted the batch, and that is notified when the batch is durable.
+    /// </summary>
     public int Loop { get; }
 
     /// <summary>
-    /// True if it holds records of the system shards (cluster metadata and <c>default</c>), which have priority.
+    /// True if the batch holds records of the system shards (cluster metadata and <c>default</c>), which have priority.
     /// </summary>
     public bool IsSystem { get; }
 
     internal bool HasCallbacks => _pendingMessages.Count + _actions.Count > 0;
 
     /// <summary>
-    /// Marks the batch as durable. The syncing thread calls it, so that a slow loop is not mistaken for a slow disk.
+    /// Marks the batch as durable. The thread that runs the fsync calls this method, so that a slow loop is not
+    /// mistaken for a slow disk.
     /// </summary>
     public void MarkSynced() => _lane.Synced++;
 
-    /// <summary>Lets a replica send its messages once the batch is durable.</summary>
+    /// <summary>Notifies a replica once the batch is durable, so that the replica can send these messages.</summary>
     internal void OnDurable(Replica replica, ulong token, ImmutableArray<RaftMessage> messages) =>
         _pendingMessages.Add((replica, token, messages));
 

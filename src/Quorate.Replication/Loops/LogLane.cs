@@ -11,32 +11,34 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
     private const int FullBytes = 1024 * 1024;
     private const long MaxSpareBytes = 10 * 1024 * 1024;
 
-    private readonly Queue<LogBatch> _inFlight = []; // Invariant: they return from the host in this order.
+    private readonly Queue<LogBatch> _inFlight = []; // Invariant: the host completes the batches in this order.
     private readonly Stack<LogBatch> _spare = [];
     private LogBatch? _open;
     private LogBatch? _newest; // The last submitted batch.
-    private long _completed; // Invariant: this plus the batches in flight equals Submitted.
+    private long _completed; // Invariant: _completed + _inFlight.Count == Submitted.
     private long _spareBytes;
 
     /// <summary>The batch that takes new records.</summary>
     public LogBatch OpenBatch => _open ??= new(this, loop, isSystem);
 
-    /// <summary>The number of batches that were handed to the host. Any thread may read it.</summary>
+    /// <summary>The number of batches that were handed to the host. Safe to read from any thread.</summary>
     public long Submitted { get; private set; }
 
     /// <summary>The number of batches that the host has reported with <see cref="LogBatch.MarkSynced"/>.</summary>
     public long Synced { get; set; }
 
-    /// <summary>The number of durable batches. Any thread may read it.</summary>
+    /// <summary>The number of durable batches. Safe to read from any thread.</summary>
     public long Durable => Math.Max(Synced, _completed);
 
     /// <summary>True if no batch is in flight.</summary>
     public bool IsIdle => _inFlight.Count == 0;
 
-    /// <summary>True if <see cref="Submit"/> has something to do.</summary>
+    /// <summary>True if the open batch has records or callbacks for <see cref="Submit"/>.</summary>
     public bool HasWork => !OpenBatch.Records.IsEmpty || OpenBatch.HasCallbacks;
 
-    /// <summary>Submits the open batch if it is large, so that one fsync need not write the whole backlog.</summary>
+    /// <summary>
+    /// Submits the open batch if it has reached its size limit, so that one fsync need not write all pending records.
+    /// </summary>
     public void SubmitIfFull()
     {
         if (OpenBatch.Records.Bytes >= FullBytes) { Submit(); }
@@ -48,7 +50,7 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
         LogBatch batch = OpenBatch;
         if (batch.Records.IsEmpty)
         {
-            // A message without records of its own may still depend on an earlier batch.
+            // A batch without records may still hold messages that must wait for an earlier batch.
             if (!batch.HasCallbacks) { return; }
             if (IsIdle) { batch.RunCallbacks(); }
             else { _newest!.MoveCallbacksFrom(batch); }
@@ -72,7 +74,7 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
             $"{Submitted} batches submitted, {_completed} returned, {_inFlight.Count} in flight");
         batch.RunCallbacks();
         batch.Records.Clear();
-        if (_spareBytes + batch.Records.Capacity > MaxSpareBytes) { return; } // A burst leaves many large batches.
+        if (_spareBytes + batch.Records.Capacity > MaxSpareBytes) { return; } // Limits the pool after a burst.
         _spareBytes += batch.Records.Capacity;
         _spare.Push(batch);
     }

@@ -4,10 +4,10 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The WAL batches that wait for an fsync. Each fsync includes all batches of the system shards (cluster metadata and
-/// <c>default</c>) and a limited amount of the others, so their writes do not wait behind a backlog of bulk data. It is
-/// not thread-safe.
+/// <c>default</c>) and a limited amount of the other shards' batches, so the system shards' writes do not wait behind a
+/// backlog of bulk data. Not thread-safe.
 /// </summary>
-/// <param name="config">Gives the number of loops and <see cref="NodeConfig.SyncBytes"/>.</param>
+/// <param name="config">Supplies the number of loops and <see cref="NodeConfig.SyncBytes"/>.</param>
 public sealed class LogQueue(NodeConfig config)
 {
     private readonly Queue<LogBatch> _system = [];

@@ -4,20 +4,22 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Decides which loop serves a shard. The choice holds until the shard is deleted or the node stops, even if the
-/// replica leaves and returns. A shard's requests and log records therefore never pass through two loops.
+/// Decides which event loop serves a shard. The assignment lasts until the shard is deleted or the node stops, even if
+/// the replica is removed from this node and added again. A shard's requests and log records therefore never pass
+/// through two different loops.
 /// </summary>
 internal sealed class LoopAssignment(ImmutableArray<ShardLoop> loops)
 {
     private ImmutableSortedDictionary<ShardId, ShardLoop> _loops = ImmutableSortedDictionary<ShardId, ShardLoop>.Empty;
 
-    /// <summary>Returns the shard's loop; null if none has been assigned yet. Any thread.</summary>
+    /// <summary>Returns the shard's loop; null if no loop has been assigned yet. Thread-safe.</summary>
     public ShardLoop? Of(ShardId shard) =>
         loops.Length == 1 || ShardLoop.IsSystemShard(shard) ? loops[0] : _loops.GetValueOrDefault(shard);
 
     /// <summary>
-    /// Returns the shard's loop. A new shard gets the data loop (any but loop 0) with the fewest shards of its
-    /// keyspace; ties go to the loop with the fewest shards in total.
+    /// Returns the shard's loop, and assigns a loop if necessary. A new shard is assigned to the data loop (any loop
+    /// except loop 0) that has the fewest shards of the same keyspace. Ties go to the loop with the fewest shards in
+    /// total.
     /// </summary>
     public ShardLoop Assign(ShardId shard, KeyspaceList keyspaces)
     {

@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 /// for each change, and each other loop keeps one view for a whole iteration.
 /// </summary>
 /// <param name="LostMembers">The members that a forced recovery declared permanently lost.</param>
-/// <param name="Directories">The data directory by which this member knows each peer.</param>
+/// <param name="Directories">The data directory ID that this member has recorded for each peer.</param>
 internal sealed record MemberView(LostMembersFile LostMembers, ImmutableSortedDictionary<NodeId, ulong> Directories)
 {
     /// <inheritdoc cref="NodeCore.Map"/>
@@ -31,7 +31,7 @@ internal sealed record MemberView(LostMembersFile LostMembers, ImmutableSortedDi
 
     /// <summary>
     /// True once this member of a standby region must drop its unapplied entries, because the region is taking over
-    /// from the primary one.
+    /// from the primary region.
     /// </summary>
     public bool IsSealing { get; init; }
 
@@ -52,20 +52,25 @@ internal sealed record MemberView(LostMembersFile LostMembers, ImmutableSortedDi
     public ImmutableSortedDictionary<ShardId, long> ReportedSizes { get; init; } =
         ImmutableSortedDictionary<ShardId, long>.Empty;
 
-    /// <summary>True if a peer has ever connected to this member, and so may be able to repair its replicas.</summary>
+    /// <summary>
+    /// True if a peer has ever connected to this member, and so may be able to repair this member's replicas.
+    /// </summary>
     public bool HasPeers => !Directories.IsEmpty;
 
     /// <summary>
-    /// True if no frame may pass between this member and the peer, because a forced recovery declared one of them lost.
+    /// True if no frame may pass between this member and the peer, because a forced recovery declared either this
+    /// member or the peer lost.
     /// </summary>
     public bool IsFenced(NodeId peer) => LostMembers.ReportedBy != NodeId.None || LostMembers.Members.Contains(peer);
 
-    /// <summary>True if the peer is not fenced, and is known by this data directory.</summary>
+    /// <summary>
+    /// True if the peer is not fenced, and this data directory ID matches the ID recorded for the peer.
+    /// </summary>
     public bool Admits(NodeId peer, ulong directory) =>
         !IsFenced(peer) && Directories.TryGetValue(peer, out ulong known) && known == directory;
 }
 
-/// <summary>What a leader needs from the <see cref="AgreedClock"/> to stamp an entry.</summary>
+/// <summary>The state of the <see cref="AgreedClock"/> that a leader needs to timestamp an entry.</summary>
 /// <param name="UnixOffset">The agreed Unix time minus the monotonic time; null before the first tick.</param>
 /// <param name="IsConfirmed">See <see cref="AgreedClock.IsConfirmed"/>.</param>
 /// <param name="IsStarting">See <see cref="AgreedClock.IsStarting"/>.</param>

@@ -9,12 +9,13 @@ internal sealed class MoveBudget(int loops)
     private readonly long[] _consumed = new long[loops];
     private long _granted;
 
-    /// <summary>On the system loop: adds one tick's worth of tokens, up to a burst of one second.</summary>
+    /// <summary>Adds one tick's worth of tokens, up to a burst of one second. Called on the system loop.</summary>
     public void Tick(long bytesPerSecond, int ticksPerSecond) =>
         _granted = Math.Min(_granted + (bytesPerSecond / ticksPerSecond), TotalConsumed() + bytesPerSecond);
 
     /// <summary>
-    /// Takes tokens for a chunk if any are left. A large chunk causes a debt that delays the next one.
+    /// Takes tokens for a snapshot chunk, and returns false if no tokens are left. A large chunk may overdraw the
+    /// bucket, which delays the next chunk.
     /// </summary>
     public bool TryConsume(int loop, int bytes)
     {

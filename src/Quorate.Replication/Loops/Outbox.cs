@@ -8,17 +8,17 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class Outbox(ShardLoop loop, ulong directory, bool isUrgent)
 {
-    // An urgent frame cannot overtake a frame that is being sent, so frames are kept small. One large item may exceed
-    // this size.
+    // An urgent frame cannot overtake a frame that is already being sent, so a frame is sent when it reaches this size.
+    // The last item may make a frame larger.
     private const int FullBytes = 256 * 1024;
     private const int MaxKeptBytes = 8 * 1024 * 1024;
 
     private readonly SortedList<NodeId, ByteWriter> _frames = [];
 
-    /// <summary>True if a frame may wait to be sent.</summary>
+    /// <summary>True if a frame may be waiting to be sent.</summary>
     public bool HasWork { get; private set; }
 
-    /// <summary>Returns the frame that takes the next item for a peer.</summary>
+    /// <summary>Returns the frame to which the caller appends the next item for a peer.</summary>
     public ByteWriter FrameTo(NodeId peer)
     {
         if (!_frames.TryGetValue(peer, out ByteWriter? frame)) { _frames.Add(peer, frame = new(1024)); }

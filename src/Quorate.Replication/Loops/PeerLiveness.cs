@@ -13,7 +13,10 @@ internal sealed class PeerLiveness(ShardLoop loop)
     private readonly SortedDictionary<NodeId, (long Since, long Last)> _peers = [];
     private long _lastLivenessPeriod;
 
-    /// <summary>The live peers. Each has a number that changes when the peer returns after a silence.</summary>
+    /// <summary>
+    /// The live peers, each with an epoch number. A peer gets a new epoch number whenever it becomes live again after a
+    /// disconnect or a timeout.
+    /// </summary>
     public ImmutableSortedDictionary<NodeId, long> LivePeers { get; private set; } =
         ImmutableSortedDictionary<NodeId, long>.Empty;
 
@@ -23,16 +26,18 @@ internal sealed class PeerLiveness(ShardLoop loop)
     /// <summary>True if the member has sent a frame within an election timeout, and is still connected.</summary>
     public bool IsLive(NodeId member) => member == loop.Config.Node || LivePeers.ContainsKey(member);
 
-    /// <summary>True if a peer is live, and has returned from a silence at or after this tick.</summary>
+    /// <summary>True if a peer is live, and last became live at or after this tick.</summary>
     public bool HasReturnedSince(NodeId peer, long tick) =>
         _peers.TryGetValue(peer, out (long Since, long Last) ticks) && ticks.Since >= tick && IsLive(peer);
 
-    /// <summary>The milliseconds since the peer's last frame; null unless it is <see cref="ConnectedPeers"/>.</summary>
+    /// <summary>
+    /// The milliseconds since the peer's last frame; null if the peer is not in <see cref="ConnectedPeers"/>.
+    /// </summary>
     public long? SilenceOf(NodeId peer) => _peers.TryGetValue(peer, out (long Since, long Last) ticks)
         ? (loop.Now - ticks.Last) * loop.Config.TickMilliseconds
         : null;
 
-    /// <summary>On the system loop: a peer has sent a frame.</summary>
+    /// <summary>Records that a peer has sent a frame. Called on the system loop.</summary>
     public void RecordFrame(NodeId peer)
     {
         bool isNew = !LivePeers.ContainsKey(peer);
@@ -40,14 +45,14 @@ internal sealed class PeerLiveness(ShardLoop loop)
         if (isNew) { LivePeers = LivePeers.Add(peer, ++_lastLivenessPeriod); }
     }
 
-    /// <summary>On the system loop: the connection to a peer broke.</summary>
+    /// <summary>Records that the connection to a peer broke. Called on the system loop.</summary>
     public void Remove(NodeId peer)
     {
         _peers.Remove(peer);
         LivePeers = LivePeers.Remove(peer);
     }
 
-    /// <summary>On the system loop: expires the peers that have been silent for an election timeout.</summary>
+    /// <summary>Expires the peers that have sent no frame for an election timeout. Called on the system loop.</summary>
     public void Expire()
     {
         foreach ((NodeId peer, (_, long last)) in _peers)
@@ -56,7 +61,7 @@ internal sealed class PeerLiveness(ShardLoop loop)
         }
     }
 
-    /// <summary>On a data loop: copies the system loop's set of live peers.</summary>
+    /// <summary>Copies the system loop's set of live peers. Called on a data loop.</summary>
     public void CopyFrom(ImmutableSortedDictionary<NodeId, long> livePeers)
     {
         if (livePeers == LivePeers) { return; }

@@ -4,23 +4,24 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Refuses commands for keyspaces that have reached their quota, unless the state machine enforces the quota with an
-/// alarm, as etcd's does. It compares the quota with the size of one replica of each shard: this member's, or else the
-/// leader's. A volume (a shard of object data) counts with the size of its content. See Keyspaces.md.
+/// Refuses commands for keyspaces that have reached their quota. The gate does not apply to a state machine that
+/// enforces the quota itself with an alarm, as the etcd state machine does. The gate compares the quota with the size
+/// of one replica of each shard: this member's replica if there is one, and otherwise the leader's replica. For a
+/// volume (a shard of object data), the size of the content is counted. See Keyspaces.md.
 /// </summary>
 internal sealed class QuotaGate(ShardLoop loop)
 {
     private const int ReportsPerQuota = 10;
     private const int MinReportedGrowth = 64 * 1024; // Bounds the rate of reports under a tiny quota.
 
-    private readonly Dictionary<ShardId, long> _totals = []; // Caches sharded keyspaces for at most one tick.
+    private readonly Dictionary<ShardId, long> _totals = []; // The sizes of keyspaces, cached for at most one tick.
 
-    /// <summary>What a replica adds to the size of its keyspace.</summary>
+    /// <summary>Returns the number of bytes that a replica contributes to the size of its keyspace.</summary>
     public static long ContentBytesOf(Replica replica) => replica.Volume?.Size?.ContentBytes ?? replica.MeasureSize();
 
     /// <summary>True if a command must be refused because of its keyspace's quota.</summary>
     /// <param name="replica">The replica that would admit the command.</param>
-    /// <param name="request">The command. One that another member has admitted is never refused.</param>
+    /// <param name="request">The command. A command that another member has already admitted is never refused.</param>
     /// <param name="pendingBytes">The size of the commands that the replica has admitted and not applied yet.</param>
     public bool Refuses(Replica replica, ProposeRequest request, long pendingBytes) =>
         loop.Keyspaces.Find(replica.Shard) is { QuotaBytes: > 0, IsRestoring: false } keyspace && IsEnforced(replica)
@@ -31,8 +32,8 @@ internal sealed class QuotaGate(ShardLoop loop)
             : replica.Machine.NeedsQuota(request.Command.Span));
 
     /// <summary>
-    /// Called after a replica has applied entries. If a leader has grown by a large part of the quota, its size is
-    /// reported at once, because other members would otherwise admit too many writes.
+    /// Called after a replica has applied entries. If a leader's shard has grown by a tenth of the shard's share of the
+    /// quota, the shard's size is reported immediately, because other members would otherwise admit too many writes.
     /// </summary>
     public void OnApplied(Replica replica)
     {

@@ -5,7 +5,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Reads all tables of a loop's replicas in the background, so that corruption is found while other members still have
-/// the data. It runs one job at a time, at the loop's share of <see cref="NodeConfig.ScrubBytesPerSecond"/>.
+/// the data. The scrubber runs one job at a time, at the loop's share of <see cref="NodeConfig.ScrubBytesPerSecond"/>.
 /// </summary>
 internal sealed class Scrubber(ShardLoop loop)
 {
@@ -21,11 +21,14 @@ internal sealed class Scrubber(ShardLoop loop)
     // The token bucket of the rate limit.
     private long _tokens; // In thousandths of a byte; negative if a job read more than it was asked to.
 
-    /// <summary>Reads all tables of a shard before all others, and without a limit on the rate.</summary>
+    /// <summary>
+    /// Scrubs all tables of a shard ahead of the current pass, and without a rate limit. Does nothing if another shard
+    /// is already being scrubbed in this way.
+    /// </summary>
     public void ScrubNow(ShardId shard)
     {
         if (_urgent is not null || loop.Find(shard) is not { } replica) { return; }
-        (_urgent, _hasBegunShard) = (shard, false); // The pass starts its current shard again.
+        (_urgent, _hasBegunShard) = (shard, false); // The pass will restart its current shard.
         replica.Engine.BeginScrub();
     }
 
@@ -54,7 +57,7 @@ internal sealed class Scrubber(ShardLoop loop)
         }
     }
 
-    /// <summary>True while a pass is in progress. Any thread may read it.</summary>
+    /// <summary>True while a pass is in progress. Safe to read from any thread.</summary>
     public bool IsInPass { get; private set; }
 
     private Replica? FindScrubbable(
@@ -96,7 +99,8 @@ internal sealed class Scrubber(ShardLoop loop)
         if (!replica.RecordScrub(engine, bytes, isIntact: failure is null) || failure is null) { return; }
         loop.Report(replica.Shard, "scrub-found", $"reason=\"{failure.Message}\"");
 
-        // A member without peers continues with what it can read. The next pass shows whether a failed disk recovered.
+        // After an I/O error, the next pass shows whether the disk has recovered. After corruption, a member without
+        // peers keeps serving the data that it can still read.
         if (failure is not CorruptFileException damage) { return; }
         if (!loop.View.HasPeers)
         {

@@ -3,11 +3,14 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Schedules the applying of committed entries, and handles the corruption that replicas find. See Damage.md.
+/// Schedules the application of committed entries, and handles the corruption that replicas find. See Damage.md.
 /// </summary>
 public sealed partial class ShardLoop
 {
-    /// <summary>Handles corruption that a reader has found. A member without peers keeps serving what it can.</summary>
+    /// <summary>
+    /// Handles corruption that a reader has found. A member without peers keeps serving the data that it can still
+    /// read.
+    /// </summary>
     internal void OnReadCorruption(ShardId shard, CorruptFileException damage)
     {
         if (Find(shard) is not { IsBlank: false } replica || !replica.Uses(damage.FilePath)) { return; }
@@ -16,11 +19,13 @@ public sealed partial class ShardLoop
     }
 
     /// <summary>
-    /// Marks a replica as damaged. It is replaced as soon as the other replicas have all of its entries.
+    /// Marks a replica as damaged. The replica is rebuilt as soon as the other replicas have all of its entries.
     /// </summary>
     /// <param name="replica">The replica.</param>
     /// <param name="damage">The corruption that was found.</param>
-    /// <param name="canContinue">False if the replica's state is wrong, or it cannot apply further entries.</param>
+    /// <param name="canContinue">
+    /// False if the replica's state is wrong, or the replica cannot apply further entries.
+    /// </param>
     /// <exception cref="CorruptFileException">The member has no peer that could repair the replica.</exception>
     internal void MarkDamaged(Replica replica, CorruptFileException damage, bool canContinue)
     {
@@ -39,8 +44,9 @@ public sealed partial class ShardLoop
     }
 
     /// <summary>
-    /// Applies a slice of a replica's entries. The records of a backup may contradict each other, so a failure of a
-    /// restored shard's machine halts that replica and not the node. No node can serve without the default keyspace.
+    /// Applies a size-limited batch of a replica's committed entries. The records of a backup may be inconsistent, so
+    /// if the state machine of a restored shard throws, only that replica halts and the node keeps running. The first
+    /// shard is the exception, because no node can serve without the default keyspace.
     /// </summary>
     internal void ApplySlice(Replica replica, TurnBudget? time)
     {
@@ -60,7 +66,7 @@ public sealed partial class ShardLoop
         }
     }
 
-    // Each system shard (the cluster group and "default") has its own time budget. All other shards share one.
+    // Each system shard (the cluster group and "default") has its own time budget. All other shards share one budget.
     private void Apply(List<Replica> dirty)
     {
         IsBusy = false;
