@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Storage;
 
-/// <summary>Rare paths that simulated runs must reach.</summary>
+/// <summary>Coverage probes for rare code paths that simulation runs must reach.</summary>
 internal static class Probes
 {
     public static readonly CodeProbe TornTail = new("wal: a torn tail is dropped");

@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// One shard's log-structured merge tree. The Raft log is its write-ahead log: after a crash the engine opens at
-/// <see cref="Flushed"/>, and the owner applies the later entries again.
+/// One shard's log-structured merge tree. The Raft log serves as its write-ahead log: after a crash, the engine opens
+/// at <see cref="Flushed"/>, and the thread that owns the engine applies the later Raft entries again.
 /// </summary>
 /// <remarks>
 /// One thread, called the owner, applies Raft entries and calls every method except <see cref="OpenReadView"/>, which
@@ -14,7 +14,8 @@ namespace Quorate.Storage.Engine;
 /// </remarks>
 public sealed partial class StorageEngine : IStoreWriter, IDisposable
 {
-    private const long PrivateCacheBytes = 8 * 1024 * 1024; // For an engine that is given no cache.
+    // The size of the private block cache of an engine that is opened without a shared cache.
+    private const long PrivateCacheBytes = 8 * 1024 * 1024;
 
     private readonly EngineContext _context;
     private readonly ReadPools _readers;
@@ -22,13 +23,14 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
     // Remembers dead runs: key ranges in which all rows are deleted, so that cursors can skip them.
     private readonly DeadRunIndex _deadRuns;
-    private readonly object _gate = new(); // Guards what OpenReadView reads, and the list of unused files.
+    private readonly object _gate = new(); // Guards the fields that OpenReadView reads, and _obsoleteFiles.
 
     // Only the owner writes these fields, and it does so under _gate.
     private ReadState _state;
 
-    // The state for new views during a spill, which is a flush of unpublished writes (see Suspend). Files have no
-    // sequence numbers, so views could not filter out the unpublished writes in newer files.
+    // The state for new views during a spill, which is a flush of unpublished writes (see Suspend); otherwise null.
+    // Files store no sequence numbers, so a view of the current state could not filter out the unpublished writes in
+    // the spilled files.
     private ReadState? _publishedState;
     private ulong _publishedSequence; // The sequence number that views see. Invariant: _publishedSequence <= _sequence.
     private DeadRunTree? _publishedDeadRuns; // The key ranges known to have no live row, as of the last publish.
@@ -37,7 +39,10 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     // Keeps the results of the owner's reads valid while a long command is paused.
     private readonly SuspendedReads _suspended = new();
     private MemTable _active;
-    private ulong _sequence; // Numbers the writes. It restarts at 0 on opening, because files do not store it.
+
+    // The sequence number of the last write. It restarts at 0 when the engine is opened, because files do not store
+    // sequence numbers.
+    private ulong _sequence;
 
     private StorageEngine(EngineContext context, ManifestWriter manifest, ManifestState recovered, TableSet tables)
     {
@@ -72,11 +77,13 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public KeySampleCallback? WriteObserver { get; set; }
 
     /// <summary>
-    /// The feature level that all cluster members support. It decides which formats new files may have.
+    /// The feature level that all cluster members support. The level determines which formats new files may use.
     /// </summary>
     public int Level { get; set; } = FeatureLevel.First;
 
-    /// <summary>The last durable position. Its index never decreases or exceeds the applied one.</summary>
+    /// <summary>
+    /// The last durable log position. Its index never decreases, and never exceeds that of <see cref="Applied"/>.
+    /// </summary>
     public LogPosition Flushed { get; private set; }
 
     /// <summary>Bytes in memory that are not in files yet.</summary>
@@ -93,20 +100,25 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>True while a memtable is being flushed, or waits for its flush.</summary>
     public bool HasWaitingMemTables => _immutables.Count > 0;
 
-    /// <summary>The size of all live files, without those that only views and checkpoints still hold.</summary>
+    /// <summary>
+    /// The size of all live files, excluding obsolete files that only views and checkpoints still hold.
+    /// </summary>
     public long DiskBytes => _tables.DiskBytes;
 
     /// <summary>The part of <see cref="DiskBytes"/> that lies in value files, and that no table points to.</summary>
     public long DeadValueBytes => _tables.Values.Bytes - _tables.ValueBytes;
 
     /// <summary>
-    /// How far flushes and compactions are behind, in thousandths of the limit at which writes are refused. It is the
-    /// maximum over the waiting memtables, the runs of level 0, and the compaction debt. Writes should be throttled
-    /// from 500 on.
+    /// How far flushes and compactions are behind, in thousandths of the limit at which writes are refused. The value
+    /// is the maximum of three ratios: for the memtables awaiting a flush, for the sorted runs of level 0, and for the
+    /// compaction debt. Writes should be throttled at 500 and above.
     /// </summary>
     public int Pressure => Math.Max(BacklogPressure, (int)(_tables.Level0Runs * 1000L / MaxLevel0Runs));
 
-    /// <summary>The <see cref="Pressure"/> of waiting memtables and compaction debt, without level 0's runs.</summary>
+    /// <summary>
+    /// The <see cref="Pressure"/> that results from memtables awaiting a flush and from compaction debt, ignoring the
+    /// sorted runs of level 0.
+    /// </summary>
     public int BacklogPressure
     {
         get
@@ -123,7 +135,8 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     public long Level0HeadroomBytes =>
         Math.Max(0, MaxLevel0Runs - _tables.Level0Runs - _immutables.Count) * _context.Options.MemTableBytes;
 
-    // The state for the owner's reads, which must also find staged writes: those that the memtable has not indexed yet.
+    // The state for the owner's reads. Those reads must also find staged writes, which the memtable has not indexed
+    // yet, so this property indexes the staged writes first.
     private ReadState OwnerState
     {
         get
@@ -133,8 +146,8 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         }
     }
 
-    // The size of the active memtable. Staged writes are indexed first, so that the size does not depend on when that
-    // happens otherwise.
+    // The size of the active memtable. Staged writes are indexed first, so that the reported size does not depend on
+    // when the memtable happens to index them.
     private long ActiveBytes
     {
         get
@@ -146,14 +159,18 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
     private long MaxLevel0Runs => 4L * _context.Options.Level0Files;
 
-    /// <summary>Counts puts and deletions. A deletion of a range that is known to be empty does not count.</summary>
+    /// <summary>
+    /// The number of puts and deletions since the engine was opened. A deletion of a range that is known to be empty
+    /// does not count.
+    /// </summary>
     public ulong Writes => _sequence;
 
     /// <summary>True while writes should be refused, because flushes or compactions are far behind.</summary>
     public bool IsOverloaded => Pressure >= 1000;
 
     /// <summary>
-    /// The compaction debt: the bytes by which the levels exceed their targets, plus level 0 if its compaction is due.
+    /// The compaction debt: the bytes by which the levels exceed their target sizes, plus the size of level 0 if a
+    /// compaction of level 0 is due.
     /// </summary>
     public long CompactionDebtBytes { get; private set; }
 
@@ -205,7 +222,8 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         _recordCache?.Invalidate(RecordCache.HashOf(key), _sequence + 1);
         _deadRuns.OnPut(key);
 
-        // Keys that start with 0 hold replication metadata, which is written even when a shard is idle.
+        // Keys that start with a zero byte hold replication metadata, which is written even when a shard is idle. Such
+        // puts therefore do not count as activity for garbage collection.
         if (key[0] != 0) { _reclaimer.OnPut(); }
         WriteObserver?.Invoke(key, key.Length + head.Length + tail.Length);
         _active.Stage(++_sequence, key, head, isTombstone: false, tail);
@@ -247,7 +265,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         _ownerReader.PrefetchFor(OwnerState, _sequence, prefix, from);
     }
 
-    /// <summary>Makes all writes since the last publish visible to new views, as of this position.</summary>
+    /// <summary>Makes all writes since the last publish visible to new views, as of the given log position.</summary>
     /// <param name="applied">The applied position, whose index must not decrease.</param>
     public void Publish(LogPosition applied)
     {
@@ -274,7 +292,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
     /// <summary>
     /// Lets new views skip the fully deleted key ranges that readers have reported (<see cref="DeadRunIndex"/>). The
-    /// owner calls it periodically.
+    /// owner calls this method periodically.
     /// </summary>
     public void PublishDeadRuns()
     {
@@ -291,9 +309,10 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     internal (long Lookups, long Scans) MemTableSearches => (_active.Searches, _active.VersionSearches);
 
     /// <summary>
-    /// Called when the owner pauses in the middle of a long command. If the memtable is full, it is spilled: flushed
-    /// with its unpublished writes. The owner reads the new file, but views see it only after the next publish, and the
-    /// manifest lists it only after the flush that follows that publish.
+    /// Called when the owner pauses in the middle of a long command. If the memtable is full, it is spilled, which
+    /// means that it is flushed with its unpublished writes. The owner reads the new file as soon as it exists, but
+    /// views see the file only after the next publish, and the manifest lists the file only after the flush that
+    /// follows that publish.
     /// </summary>
     public void Suspend()
     {
@@ -313,11 +332,14 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>True from the first spill until the next publish.</summary>
     public bool IsSpilling => _publishedState is not null;
 
-    /// <summary>True if the next publish begins another memtable.</summary>
+    /// <summary>
+    /// True if the active memtable has reached its size limit, so that the next publish starts a new memtable.
+    /// </summary>
     public bool IsMemTableFull => ActiveBytes >= _context.Options.MemTableBytes;
 
     /// <summary>
-    /// Opens a view of the last publish, on any thread. The view pins its memtables and files until it is disposed.
+    /// Opens a view of the state as of the last publish. The view pins its memtables and files until it is disposed.
+    /// Thread-safe.
     /// </summary>
     /// <exception cref="ObjectDisposedException">The engine was disposed.</exception>
     public IReadView OpenReadView()
@@ -349,7 +371,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
             _obsoleteFiles.Clear();
         }
 
-        _active.LinkStaged(); // Later reads of the sizes must not touch freed memory.
+        _active.LinkStaged(); // Later reads of the size properties must not index staged writes in freed memory.
         _ownerReader.Release();
         FreeRecordCache();
         ReopenForReaders();
@@ -366,8 +388,9 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         _immutables.Clear();
     }
 
-    // Looks the key up in the memtable's cache of recent keys. Returns whether it exists, or null if it needs a search.
-    // Unlike a search, this lookup does not force the memtable to index its staged writes.
+    // Looks the key up in the active memtable's cache of recent keys. Returns true if the key exists, false if it is
+    // deleted, or null if the key is not cached and needs a search. Unlike a search, this lookup does not force the
+    // memtable to index its staged writes.
     private unsafe bool? FindRecent(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         byte* node = _active.FindRecent(key, _sequence);

@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Wal;
 
 /// <summary>
-/// Encrypts and decrypts the records of batches. The checksum in the header covers the ciphertext, so recovery can find
-/// the end of the log without decrypting anything. A result is valid until the next call.
+/// Encrypts and decrypts the records of write-ahead log batches. The checksum in the batch header covers the
+/// ciphertext, so recovery can find the end of the log without decrypting anything. A returned span is valid until the
+/// next call.
 /// </summary>
 internal sealed class BatchCipher(IRecordCipher cipher) : IDisposable
 {
@@ -17,7 +18,7 @@ internal sealed class BatchCipher(IRecordCipher cipher) : IDisposable
     public static BatchCipher? CreateIfEncrypted(IFileSystem files) =>
         files.NewCipher(RecordFile.Log) is { } cipher ? new(cipher) : null;
 
-    /// <summary>Returns the header, the encrypted records and the padding, as they go to disk in one write.</summary>
+    /// <summary>Returns the header, the encrypted records and the padding, ready for a single write.</summary>
     public ReadOnlySpan<byte> Encrypt(in BatchHeader header, ReadOnlySpan<byte> records, int paddedBytes)
     {
         _buffer.Clear(MaxRetainedBytes);

@@ -3,29 +3,29 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-/// <summary>Marks the special batches.</summary>
+/// <summary>Flags that identify special kinds of batches.</summary>
 [Flags]
 internal enum BatchFlags : ushort
 {
     None = 0,
 
-    /// <summary>The first batch of a segment, which has the state of all shards.</summary>
+    /// <summary>The first batch of a segment, which contains the state of all shards except their entries.</summary>
     Checkpoint = 1,
 
-    /// <summary>The empty last batch of a clean stop.</summary>
+    /// <summary>The empty batch that a clean shutdown writes at the end of the log.</summary>
     CleanStop = 2,
 }
 
 /// <summary>
-/// The 76 bytes before the records of a write-ahead log batch; DESIGN.md has the layout. The header records the batch's
-/// own position, which exposes a stale or misdirected batch, the end of the previous batch, and how far the log was
-/// synced.
+/// The 76 bytes that precede the records of a write-ahead log batch; DESIGN.md describes the layout. The header records
+/// three positions: the batch's own position (which reveals a stale or misdirected batch), the end of the previous
+/// batch, and the position up to which the log was synced.
 /// </summary>
 internal readonly record struct BatchHeader
 {
     public const int Bytes = 76;
 
-    /// <summary>Batches begin at multiples of this, so that a torn write never touches a synced sector.</summary>
+    /// <summary>Batches begin at multiples of this size, so that a torn write never touches a synced sector.</summary>
     public const int SectorBytes = 512;
 
     public const ushort CurrentVersion = 1;
@@ -42,7 +42,7 @@ internal readonly record struct BatchHeader
     /// <summary>See <see cref="WalOptions.LogId"/>.</summary>
     public ulong LogId { get; init; }
 
-    /// <summary>Where the batch begins.</summary>
+    /// <summary>The position at which the batch begins.</summary>
     public WalPosition Position { get; init; }
 
     /// <summary>
@@ -50,27 +50,29 @@ internal readonly record struct BatchHeader
     /// </summary>
     public WalPosition PreviousEnd { get; init; }
 
-    /// <summary>Everything before this was durable when the batch was written.</summary>
+    /// <summary>Everything before this position was durable when the batch was written.</summary>
     public WalPosition Synced { get; init; }
 
     /// <summary>The earliest segment still needed once this batch is durable.</summary>
     public ulong FirstLiveSegment { get; init; }
 
-    /// <summary>Length of the segment's file.</summary>
+    /// <summary>The length of the segment file in bytes.</summary>
     public uint SegmentBytes { get; init; }
 
     public uint BodyBytes { get; init; }
 
     public uint BodyCrc { get; init; }
 
-    /// <summary>Where the next batch of the segment begins.</summary>
+    /// <summary>The offset at which the next batch of the segment begins.</summary>
     public long End => Position.Offset + PaddedSize(BodyBytes);
 
     /// <summary>The size of a batch, including its header and its padding to whole sectors.</summary>
     public static long PaddedSize(long bodyBytes) =>
         (Bytes + bodyBytes + SectorBytes - 1) / SectorBytes * SectorBytes;
 
-    /// <summary>True if the bytes begin with a header that has a valid checksum. It does not check the body.</summary>
+    /// <summary>
+    /// Returns true if the bytes begin with a header that has a valid checksum. The batch's body is not checked.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> source, out BatchHeader header)
     {
         header = default;

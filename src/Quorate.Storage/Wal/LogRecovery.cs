@@ -7,10 +7,11 @@ namespace Quorate.Storage.Wal;
 /// Recovers a write-ahead log: finds its segments, its end and its contents, without changing any file.
 /// </summary>
 /// <remarks>
-/// Segments are linked backwards: the first batch of each records where the previous segment ended. A broken link or
-/// batch is either a torn write of unsynced data or corruption of synced data. Later headers decide which, because each
-/// records how far the log was synced when it was written (DESIGN.md, "Torn or damaged"). Each segment starts with a
-/// checkpoint batch, which repeats the state of all shards except their entries.
+/// Segments are linked backwards: the first batch of each segment records where the previous segment ended. A broken
+/// link or invalid batch is either a torn write of unsynced data or corruption of synced data. Later batch headers
+/// distinguish the two cases, because each header records how far the log was synced when that header was written
+/// (DESIGN.md, "Torn or damaged"). Each segment starts with a checkpoint batch, which repeats the state of all shards
+/// except their entries.
 /// </remarks>
 internal sealed class LogRecovery
 {
@@ -27,7 +28,7 @@ internal sealed class LogRecovery
     /// <summary>The segments up to <see cref="Synced"/>, oldest first.</summary>
     public List<WalSegment> SyncedSegments { get; } = [];
 
-    /// <summary>Files without a valid batch header, which may be reused at once.</summary>
+    /// <summary>The segment files without a valid batch header, which may be reused immediately.</summary>
     public List<WalSegment> BlankSegments { get; } = [];
 
     /// <summary>
@@ -40,13 +41,14 @@ internal sealed class LogRecovery
     public WalState SyncedState { get; } = new();
 
     /// <summary>
-    /// The records after <see cref="Synced"/>. They are readable, but may exist only in the page cache: after a failed
-    /// fsync a page stays readable, and no later fsync writes it (Rebello et al., ATC 2020). The log must write them
-    /// again in a new location, because overwriting them could tear data that was durable after all.
+    /// The records after <see cref="Synced"/>. These records are readable, but may exist only in the page cache: after
+    /// a failed fsync, a page stays readable, and no later fsync writes it (Rebello et al., ATC 2020). The log must
+    /// write the records again in a new location, because overwriting them in place could tear data that was in fact
+    /// durable.
     /// </summary>
     public WalBatch UnsyncedRecords { get; } = new();
 
-    /// <summary>Everything before this is known to be durable.</summary>
+    /// <summary>Everything before this position is known to be durable.</summary>
     public WalPosition Synced { get; private set; }
 
     public ulong? LogId { get; private set; }
@@ -59,13 +61,13 @@ internal sealed class LogRecovery
     public WalPosition End => _end;
 
     /// <summary>
-    /// The segment that holds <see cref="Synced"/> and all later ones, even if they are not in the log.
+    /// The segment that contains <see cref="Synced"/> and all later segments, even those that are not part of the log.
     /// </summary>
     public IEnumerable<SegmentScan> TailSegments => _scans.Where(scan => scan.Sequence >= Synced.Sequence);
 
     /// <param name="files">The file system.</param>
     /// <param name="directory">The log's own directory.</param>
-    /// <param name="isTailDurable">True if the caller knows that everything readable is on the disk.</param>
+    /// <param name="isTailDurable">True if the caller knows that all readable data is durable.</param>
     /// <exception cref="CorruptFileException">Synced bytes are damaged or missing.</exception>
     public static LogRecovery Read(IFileSystem files, string directory, bool isTailDurable = false)
     {
@@ -128,7 +130,7 @@ internal sealed class LogRecovery
         }
     }
 
-    // A segment is renamed into place only once it has its full length, so no crash leaves a shorter one.
+    // A segment is renamed into place only after it has its full length, so a crash never leaves a truncated segment.
     private static void CheckLength(SegmentReader reader, string path)
     {
         if (reader.Length < 4096 || reader.Length % 4096 != 0)
@@ -148,7 +150,8 @@ internal sealed class LogRecovery
         }
     }
 
-    // The newest segment whose links reach back without a break is the log's last one.
+    // Returns the chain of linked segments that forms the log, oldest first. The last segment of the log is the newest
+    // segment whose backward links are unbroken.
     private List<(SegmentScan Scan, uint End)> FindChain()
     {
         for (int i = _scans.Count - 1; i >= 0; i--)
@@ -167,7 +170,8 @@ internal sealed class LogRecovery
         return [];
     }
 
-    // Returns false if the chain links to unsynced data that was lost. Recovery then ignores these newer segments.
+    // Extends the chain backwards. Returns false if the chain links to unsynced data that was lost, in which case
+    // recovery ignores the chain's newest segment.
     private bool TryFollowLinks(List<(SegmentScan Scan, uint End)> chain)
     {
         ulong firstLive = chain[0].Scan.LastHeader.FirstLiveSegment;
@@ -217,8 +221,8 @@ internal sealed class LogRecovery
                 if (defect is not null) { throw new CorruptFileException(scan.Path, offset, defect); }
                 body = body[record.Bytes..];
 
-                // The rest of this batch is not checkpoint state. It has unsynced records that an earlier recovery
-                // rewrote.
+                // The rest of this batch is not checkpoint state, but consists of unsynced records that an earlier
+                // recovery rewrote.
                 if (record.Type == WalRecordType.Carried)
                 {
                     isCheckpoint = false;
@@ -228,8 +232,8 @@ internal sealed class LogRecovery
                 _fullState.GetOrAddShard(record.Shard).Apply(record, scratchSegment);
                 EntriesOf(record.Shard).Apply(record, payload);
 
-                // The checkpoint that starts each segment repeats the preceding state of all shards, so only the oldest
-                // one is needed.
+                // The checkpoint that starts each segment repeats the preceding state of all shards, so of the unsynced
+                // checkpoints, only the checkpoint of the oldest segment is needed.
                 if (isDurable || (isCheckpoint && isOldest))
                 {
                     SyncedState.GetOrAddShard(record.Shard).Apply(record, segment);
@@ -315,9 +319,9 @@ internal sealed class ReplayedEntries
         }
     }
 
-    /// <summary>Returns the entries in a range of indexes, or none if one is missing.</summary>
-    /// <param name="released">Exclusive.</param>
-    /// <param name="last">Inclusive.</param>
+    /// <summary>Returns the entries in a range of indexes, or an empty array if any entry is missing.</summary>
+    /// <param name="released">The exclusive lower bound of the range.</param>
+    /// <param name="last">The inclusive upper bound of the range.</param>
     /// <param name="missing">The index of the first missing entry, or 0.</param>
     public ImmutableArray<LogEntry> EntriesAfter(LogIndex released, ulong last, out ulong missing)
     {

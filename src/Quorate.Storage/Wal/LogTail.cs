@@ -4,7 +4,7 @@ namespace Quorate.Storage.Wal;
 
 /// <summary>
 /// Lets a write-ahead log reopen on a full disk. Recovery normally rewrites the unsynced records into a new segment. If
-/// there is no room for one, the log continues in its last segment instead (DESIGN.md, "A full disk").
+/// there is no room for a new segment, the log continues in its last segment instead (DESIGN.md, "A full disk").
 /// </summary>
 internal static class LogTail
 {
@@ -15,8 +15,8 @@ internal static class LogTail
     /// <param name="directory">The log's own directory.</param>
     /// <param name="recovered">The result of recovery, which may have read data from the page cache.</param>
     /// <returns>
-    /// The same log, with no unsynced records to rewrite. Null if there is no log, or if part of it existed only in the
-    /// page cache.
+    /// A new recovery result for the same log, with no unsynced records to rewrite. Null if there is no log, or if part
+    /// of the log existed only in the page cache.
     /// </returns>
     public static LogRecovery? SyncTailInPlace(IFileSystem files, string directory, LogRecovery recovered)
     {
@@ -29,8 +29,8 @@ internal static class LogTail
         LogRecovery durable = LogRecovery.Read(files, directory, isTailDurable: true);
         if (durable.End != recovered.End) { return null; }
 
-        // Delete the segments after the end of the log. New batches could otherwise close the gap before them, and the
-        // next recovery would accept their stale contents.
+        // Delete the segments after the end of the log. Otherwise, new batches could fill the gap before those
+        // segments, and the next recovery would accept their stale contents.
         foreach (WalSegment dropped in durable.ObsoleteSegments.FindAll(
             segment => segment.Sequence > durable.End.Sequence))
         {

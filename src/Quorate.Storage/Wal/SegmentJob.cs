@@ -3,13 +3,13 @@ using Quorate.Core;
 namespace Quorate.Storage.Wal;
 
 /// <summary>
-/// A background job of the write-ahead log. It preallocates the next segment file, and deletes surplus ones.
-/// It touches no file that the log uses, and the log never waits for it.
+/// A background job of the write-ahead log, which preallocates the next segment file and deletes surplus segment files.
+/// The job touches no file that the log is using, and the log never waits for the job.
 /// </summary>
 public sealed class SegmentJob
 {
-    // Zeros are written in small pieces. A large write creates a large folio (a group of pages) in Linux's page cache,
-    // and each later small write into that folio has to visit all its blocks.
+    // Zeros are written in small chunks. A large write creates a large folio (a group of pages) in Linux's page cache,
+    // and the kernel then has to iterate over all blocks of that folio for each later small write into it.
     private const int ZeroChunkBytes = 16 * 1024;
 
     private readonly IFileSystem _files;
@@ -42,7 +42,8 @@ public sealed class SegmentJob
         _isDone = true;
     }
 
-    // Creates a file of this length, with fallocate if allowed and supported or else by writing zeros, and syncs it.
+    // Creates a file of the given length and syncs it. Uses fallocate if that is requested and supported, and otherwise
+    // writes zeros.
     internal static void CreateFile(IFileSystem files, string path, long length, bool useFallocate)
     {
         if (files.Exists(path)) { files.Delete(path); }

@@ -42,10 +42,12 @@ internal sealed class SegmentReader : IDisposable
     /// <summary>Length of the file in bytes.</summary>
     public long Length { get; }
 
-    /// <summary>A segment's file name.</summary>
+    /// <summary>Returns the file name of the segment with the given sequence number.</summary>
     public static string FileNameOf(ulong sequence) => sequence.ToString("x16", CultureInfo.InvariantCulture) + Suffix;
 
-    /// <summary>True for the names that <see cref="FileNameOf"/> gives.</summary>
+    /// <summary>
+    /// Parses a segment's file name. Returns true only for names that <see cref="FileNameOf"/> produces.
+    /// </summary>
     public static bool TryParseName(string name, out ulong sequence)
     {
         sequence = 0;
@@ -56,7 +58,10 @@ internal sealed class SegmentReader : IDisposable
             && FileNameOf(sequence) == name;
     }
 
-    /// <summary>Returns bytes of the file, or fewer at its end. The result is valid until the next call.</summary>
+    /// <summary>
+    /// Returns the requested bytes of the file, or fewer bytes if the file ends earlier. The result is valid until the
+    /// next call.
+    /// </summary>
     public ReadOnlySpan<byte> ReadBytes(long offset, int count)
     {
         count = (int)Math.Clamp(Length - offset, 0, count);
@@ -72,9 +77,12 @@ internal sealed class SegmentReader : IDisposable
         return _window.AsSpan((int)(offset - _windowOffset), count);
     }
 
-    /// <summary>Reads a valid header that belongs at this offset of this segment. Its records may be damaged.</summary>
+    /// <summary>
+    /// Returns true if a valid header is at the offset, and the header records this segment and offset as its position.
+    /// The batch's records may still be damaged.
+    /// </summary>
     /// <param name="offset">A multiple of the sector size.</param>
-    /// <param name="logId">The log it must belong to; null if that is not known yet.</param>
+    /// <param name="logId">The id of the log to which the header must belong; null if the id is not known yet.</param>
     /// <param name="header">The header.</param>
     public bool TryReadHeader(long offset, ulong? logId, out BatchHeader header) =>
         BatchHeader.TryRead(ReadBytes(offset, BatchHeader.Bytes), out header)
@@ -105,10 +113,11 @@ internal sealed class SegmentReader : IDisposable
             : $"a batch has format version {header.Version}; this program reads {Version}";
     }
 
-    /// <summary>The same as <see cref="ReadBatch"/>, but it decrypts the records.</summary>
+    /// <summary>Like <see cref="ReadBatch"/>, but also decrypts the records.</summary>
     /// <remarks>
-    /// A torn write cannot have a valid checksum and an invalid authentication tag. Use this method only where every
-    /// defect means corruption.
+    /// A torn write cannot produce a valid checksum together with an invalid authentication tag, so a failed
+    /// authentication always means corruption. Recovery must therefore use <see cref="ReadBatch"/> to find the end of
+    /// the log, and this method only where every defect counts as corruption.
     /// </remarks>
     public string? ReadRecords(long offset, ulong? logId, out BatchHeader header, out ReadOnlySpan<byte> records)
     {

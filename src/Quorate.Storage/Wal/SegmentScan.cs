@@ -1,9 +1,9 @@
 namespace Quorate.Storage.Wal;
 
 /// <summary>
-/// The result of scanning one write-ahead log segment during recovery: its prefix of valid batches, and any valid
-/// headers after that prefix. Each header records how far the log was synced when it was written, which lets recovery
-/// distinguish a torn write from corruption.
+/// The result of scanning one write-ahead log segment during recovery: the segment's prefix of valid batches, and any
+/// valid headers after that prefix. Each header records how far the log was synced when the header was written, which
+/// lets recovery distinguish a torn write from corruption.
 /// </summary>
 internal sealed class SegmentScan
 {
@@ -39,7 +39,8 @@ internal sealed class SegmentScan
     public WalPosition MaxSynced { get; private set; }
 
     /// <summary>
-    /// The end of the last batch with a valid header after <see cref="End"/>, or else <see cref="End"/>.
+    /// The end of the last batch after <see cref="End"/> that has a valid header. If there is no such batch, the value
+    /// equals <see cref="End"/>.
     /// </summary>
     public long TornWriteEnd { get; private set; }
 

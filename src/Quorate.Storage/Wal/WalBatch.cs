@@ -4,25 +4,25 @@ namespace Quorate.Storage.Wal;
 
 /// <summary>
 /// Records of any number of shards that the log writes together. An event loop fills the batch, and the log's sync
-/// thread writes it. It can be reused.
+/// thread writes it. A batch can be reused after <see cref="Clear"/>.
 /// </summary>
 /// <remarks>
 /// A batch is atomic: after a crash, either all its records survive or none. Adding a record copies its payload.
 /// </remarks>
 public sealed class WalBatch
 {
-    // Clear frees a buffer that has grown beyond this size.
+    // Clear replaces the buffer if the batch was larger than this size.
     private const int MaxRetainedBytes = 8 * 1024 * 1024;
 
-    // Each record is covered by its own checksum and by the batch's. Below this size, reading it twice is cheaper than
-    // deriving one checksum from the other.
+    // Each record is covered both by its own checksum and by the batch's checksum. For a record below this size,
+    // reading the record twice is cheaper than deriving the batch's checksum from the record's checksum.
     private const int MinCrcCombineBytes = 4096;
 
     private ByteWriter _buffer = new(4096);
     private WalRecord[] _records = new WalRecord[16];
     private int _count;
 
-    /// <summary>An empty batch.</summary>
+    /// <summary>Creates an empty batch.</summary>
     public WalBatch() => Clear();
 
     /// <summary>True if the batch has no records.</summary>
@@ -38,7 +38,7 @@ public sealed class WalBatch
 
     internal ReadOnlySpan<byte> Body => _buffer.Written[BatchHeader.Bytes..];
 
-    /// <summary>Adds an entry. It replaces the shard's existing entries from its index on.</summary>
+    /// <summary>Adds a Raft entry, which replaces the shard's existing entries at and after its index.</summary>
     public void AddEntry(ShardId shard, in LogEntry entry) =>
         Add(new(WalRecordType.Entry, shard, entry.Index, entry.Term, (ulong)entry.Kind, 0), entry.Payload.Span);
 
@@ -54,26 +54,27 @@ public sealed class WalBatch
         Add(new(WalRecordType.Release, shard, upTo.Index, upTo.Term, 0, 0));
 
     /// <summary>
-    /// Records that a snapshot replaced the shard's state. It discards all the shard's entries, and the log continues
-    /// after the snapshot's position.
+    /// Records that a snapshot replaced the shard's state. The record discards all the shard's entries, and the shard's
+    /// log continues after the snapshot's position.
     /// </summary>
     public void AddReset(ShardId shard, LogPosition snapshot) =>
         Add(new(WalRecordType.Reset, shard, snapshot.Index, snapshot.Term, 0, 0));
 
     /// <summary>
-    /// Records that the replica was removed, and that its id must never be used on this node again. It discards the
-    /// shard's entries, hard state and release position.
+    /// Records that the replica was removed, and that its id must never be used on this node again. The record discards
+    /// the shard's entries, its hard state and the position up to which its log was compacted.
     /// </summary>
     public void AddTombstone(ShardId shard, ReplicaId replica) =>
         Add(new(WalRecordType.Tombstone, shard, LogIndex.Zero, Term.Zero, replica.Value, 0));
 
     /// <summary>
-    /// Records that the shard was deleted. It discards the shard's entries, hard state, release position and
-    /// tombstones. The caller must have recorded durably elsewhere that the shard must not be created again.
+    /// Records that the shard was deleted. The record discards the shard's entries, its hard state, its tombstones and
+    /// the position up to which its log was compacted. The caller must have recorded durably elsewhere that the shard
+    /// must not be created again.
     /// </summary>
     public void AddForget(ShardId shard) => Add(new(WalRecordType.Forget, shard, LogIndex.Zero, Term.Zero, 0, 0));
 
-    /// <summary>Empties it for reuse.</summary>
+    /// <summary>Empties the batch for reuse.</summary>
     public void Clear()
     {
         if (_buffer.Length > MaxRetainedBytes) { _buffer = new ByteWriter(4096); }
@@ -97,7 +98,7 @@ public sealed class WalBatch
         _count += other._count;
     }
 
-    /// <summary>Fills in the checksum of each record, and returns that of all records.</summary>
+    /// <summary>Fills in the checksum of each record, and returns the checksum of the batch's whole body.</summary>
     internal uint WriteChecksums()
     {
         int offset = BatchHeader.Bytes;

@@ -6,51 +6,58 @@ namespace Quorate.Storage.Wal;
 /// <summary>An item found in a log's directory, for printing as text or JSON.</summary>
 public abstract record WalItem;
 
-/// <summary>A segment's file.</summary>
-/// <param name="File">Its path.</param>
-/// <param name="Sequence">Its number.</param>
-/// <param name="Bytes">Its length.</param>
+/// <summary>A segment file.</summary>
+/// <param name="File">The path of the file.</param>
+/// <param name="Sequence">The segment's sequence number.</param>
+/// <param name="Bytes">The length of the file in bytes.</param>
 /// <param name="Role">
-/// "log"; "free" for a spare, prepared or never synced segment; "unknown" if the log is damaged.
+/// "log" for a segment that is part of the log; "free" for a spare, preallocated or never synced segment; "unknown" if
+/// the log is damaged.
 /// </param>
 public sealed record WalSegmentItem(string File, ulong Sequence, long Bytes, string Role) : WalItem;
 
 /// <summary>A batch with a valid header.</summary>
 /// <param name="File">The segment's path.</param>
-/// <param name="Offset">Where the batch begins.</param>
-/// <param name="Bytes">Its size, including header and padding.</param>
+/// <param name="Offset">The offset at which the batch begins.</param>
+/// <param name="Bytes">The size of the batch, including its header and padding.</param>
 /// <param name="Kind">"records", "checkpoint" or "clean stop".</param>
 /// <param name="Synced">How far the log was synced when the batch was written.</param>
 /// <param name="FirstLive">The earliest segment that the log needed when the batch was written.</param>
-/// <param name="IsWhole">True if its records are intact.</param>
-/// <param name="IsReachable">False if it is not part of the log, as when it follows a damaged batch.</param>
-/// <param name="Records">Its records. Those of a damaged batch are listed as far as their lengths allow.</param>
+/// <param name="IsWhole">True if the batch's records are intact.</param>
+/// <param name="IsReachable">
+/// False if the batch is not part of the log, for example because it follows a damaged batch.
+/// </param>
+/// <param name="Records">
+/// The batch's records. The records of a damaged batch are listed as far as their length fields can be followed.
+/// </param>
 public sealed record WalBatchItem(
     string File, long Offset, long Bytes, string Kind, WalPosition Synced, ulong FirstLive, bool IsWhole, bool IsReachable,
     ImmutableArray<WalRecordItem> Records) : WalItem;
 
-/// <summary>A record.</summary>
-/// <param name="Offset">Its offset in the file.</param>
-/// <param name="Bytes">Its size on disk.</param>
-/// <param name="Type">Its type; null if it is damaged.</param>
+/// <summary>A record of a batch.</summary>
+/// <param name="Offset">The record's offset in the file.</param>
+/// <param name="Bytes">The record's size on disk.</param>
+/// <param name="Type">The record's type; null if the record is damaged.</param>
 /// <param name="Shard">The shard's id.</param>
 /// <param name="Index">Index of the entry or position; the commit index of a hard state.</param>
 /// <param name="Term">Term of the entry, position or hard state.</param>
 /// <param name="Extra">The entry's kind, the hard state's vote or the tombstone's replica.</param>
-/// <param name="PayloadBytes">Bytes of the entry's payload.</param>
-/// <param name="Defect">What is wrong with it; null if nothing is.</param>
+/// <param name="PayloadBytes">The size of the entry's payload in bytes.</param>
+/// <param name="Defect">A description of the record's defect; null if the record is valid.</param>
 public sealed record WalRecordItem(
     long Offset, int Bytes, WalRecordType? Type, ulong Shard, ulong Index, ulong Term, ulong Extra, int PayloadBytes,
     string? Defect) : WalItem;
 
-/// <summary>The last item, with the outcome that opening the log would have.</summary>
+/// <summary>The last item of a listing, which reports the outcome that opening the log would have.</summary>
 /// <param name="Defect">Why opening would fail; null if it would succeed.</param>
 /// <param name="TornBytes">See <see cref="WalRecovery.TornBytes"/>.</param>
 /// <param name="Shards">The number of shards in the log.</param>
 /// <param name="Entries">The number of entries that are still needed.</param>
 public sealed record WalVerdictItem(string? Defect, long TornBytes, int Shards, long Entries) : WalItem;
 
-/// <summary>Lists every segment, batch and record of a log for display, damaged or not. It changes nothing.</summary>
+/// <summary>
+/// Lists every segment, batch and record of a log for display, whether damaged or not. No file is changed.
+/// </summary>
 public static class WalInspector
 {
     /// <summary>Reads the log segment by segment, and reports damage as items. The log must not be open.</summary>

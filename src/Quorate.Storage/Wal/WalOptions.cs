@@ -1,6 +1,6 @@
 namespace Quorate.Storage.Wal;
 
-/// <summary>Sizes of the write-ahead log.</summary>
+/// <summary>The options of the write-ahead log.</summary>
 public sealed record WalOptions
 {
     /// <summary>
@@ -12,25 +12,30 @@ public sealed record WalOptions
     /// <summary>The size of a new log's first segment: 1 MiB by default.</summary>
     internal int MinSegmentBytes => Math.Max(16 * 1024, SegmentBytes / 64 / 4096 * 4096);
 
-    /// <summary>The unit in which the kernel reads a file. It divides the length of every segment.</summary>
+    /// <summary>
+    /// The unit in which the kernel reads a file. The length of every segment is a multiple of this size.
+    /// </summary>
     internal int PageBytes { get; init; } = 4096;
 
     /// <summary>
-    /// The number of freed segments kept for reuse, besides the prepared next one. Default: 4, because that many become
-    /// free at once when an idle shard's entries are copied forward. With fewer, the log would delete segments and fill
-    /// new ones with zeros.
+    /// The number of freed segments that are kept for reuse, in addition to the preallocated next segment. Default: 4,
+    /// because that many segments become free at once when an idle shard's entries are copied to the newest segment.
+    /// With fewer spare segments, the log would delete segments and then have to fill new segments with zeros.
     /// </summary>
     public int SpareSegments { get; init; } = 4;
 
     /// <summary>
-    /// If a segment is this many segments older than the newest, the entries that are still needed are copied from it
-    /// to the newest, so that it can be freed. The copy is postponed while they fill much of the segment. Default: 3.
+    /// When a segment is this many segments older than the newest segment, its entries that are still needed are copied
+    /// to the newest segment, so that the old segment can be freed. The copy is postponed while those entries fill more
+    /// than a quarter of a full-size segment, and the needed entries of all segments fill more than a quarter of the
+    /// log. Default: 3.
     /// </summary>
     public int MaxSegmentsBehind { get; init; } = 3;
 
     /// <summary>
-    /// A random number in every batch header, so that recovery accepts neither a client's value that looks like a batch
-    /// nor a segment of another node. It applies only to a new log. Default: 0, which suits only tests.
+    /// A random number that is stored in every batch header, so that recovery accepts neither a client's value that
+    /// looks like a batch nor a segment of another node. The option applies only when a new log is created. Default: 0,
+    /// which is suitable only for tests.
     /// </summary>
     public ulong LogId { get; init; }
 

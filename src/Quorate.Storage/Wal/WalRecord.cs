@@ -6,10 +6,10 @@ namespace Quorate.Storage.Wal;
 /// <summary>The type of a log record. The numbers are stored on disk and must never change.</summary>
 public enum WalRecordType : byte
 {
-    /// <summary>An entry, which replaces the existing entries from its index on.</summary>
+    /// <summary>A Raft entry, which replaces the existing entries at and after its index.</summary>
     Entry = 1,
 
-    /// <summary>Term, vote and commit index.</summary>
+    /// <summary>The Raft hard state: term, vote and commit index.</summary>
     HardState = 2,
 
     /// <summary>The entries up to this position are no longer needed (log compaction).</summary>
@@ -18,13 +18,19 @@ public enum WalRecordType : byte
     /// <summary>A snapshot replaced all entries. The log continues after this position.</summary>
     Reset = 4,
 
-    /// <summary>The replica was removed, and with it the shard's entries and hard state.</summary>
+    /// <summary>The replica was removed. The record discards the shard's entries and hard state.</summary>
     Tombstone = 5,
 
-    /// <summary>A copy of a live entry, written so that its old segment can be freed. It replaces nothing.</summary>
+    /// <summary>
+    /// A copy of an entry that is still needed, written so that the entry's old segment can be freed. Unlike
+    /// <see cref="Entry"/>, the record does not truncate later entries.
+    /// </summary>
     Copy = 6,
 
-    /// <summary>An earlier tombstone, repeated in the checkpoint that starts a segment. It removes nothing.</summary>
+    /// <summary>
+    /// An earlier tombstone, repeated in the checkpoint that starts a segment. Unlike <see cref="Tombstone"/>, the
+    /// record discards no state.
+    /// </summary>
     OldTombstone = 7,
 
     /// <summary>
@@ -39,15 +45,15 @@ public enum WalRecordType : byte
 
 /// <summary>The metadata of a record, without its payload.</summary>
 /// <param name="Type">The record's type.</param>
-/// <param name="Shard">The shard to which it belongs.</param>
+/// <param name="Shard">The shard to which the record belongs.</param>
 /// <param name="Index">Index of the entry or position; the commit index of a hard state; 0 for tombstones.</param>
 /// <param name="Term">Term of the entry, position or hard state; 0 for tombstones.</param>
 /// <param name="Extra">The entry's kind, the hard state's vote, the tombstone's replica; 0 otherwise.</param>
-/// <param name="Bytes">Its encoded size.</param>
+/// <param name="Bytes">The record's encoded size.</param>
 internal readonly record struct WalRecord(
     WalRecordType Type, ShardId Shard, LogIndex Index, Term Term, ulong Extra, int Bytes)
 {
-    /// <summary>Length and checksum in front of each record.</summary>
+    /// <summary>The size of the length and checksum fields that precede each record.</summary>
     public const int PrefixBytes = 8;
 
     public LogPosition Position => new(Index, Term);
@@ -59,8 +65,11 @@ internal readonly record struct WalRecord(
     /// <summary>
     /// Appends a record: length u32 | crc32c u32 | type u8 | shard, index, term, extra as varints | payload.
     /// </summary>
-    /// <remarks>The length counts what follows the checksum, which covers the length and what follows.</remarks>
-    /// <returns>The record, with its length.</returns>
+    /// <remarks>
+    /// The length field counts the bytes after the checksum field. The checksum covers the length field and those
+    /// bytes.
+    /// </remarks>
+    /// <returns>A copy of the record with <see cref="Bytes"/> set to its encoded size.</returns>
     public WalRecord WriteTo(ByteWriter writer, ReadOnlySpan<byte> payload)
     {
         int start = writer.Length;
@@ -82,7 +91,8 @@ internal readonly record struct WalRecord(
         BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Checksum(record));
 
     /// <summary>
-    /// As <see cref="WriteChecksum"/>, and extends its batch's checksum over the record in the same pass.
+    /// Like <see cref="WriteChecksum"/>, but also extends the batch's checksum over the record in the same pass.
+    /// Returns the extended checksum.
     /// </summary>
     public static uint WriteChecksumAndExtendCrc(uint batchCrc, Span<byte> record)
     {

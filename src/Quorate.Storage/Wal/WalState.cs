@@ -12,14 +12,17 @@ internal sealed class WalSegment(ulong sequence, string path, long length)
     /// <summary>Length of the file in bytes.</summary>
     public long Length => length;
 
-    /// <summary>Where the next batch goes, or where the last one ended.</summary>
+    /// <summary>The offset at which the segment's last batch ends, and at which the next batch is written.</summary>
     public uint End { get; set; }
 
-    /// <summary>The number of <see cref="EntryRun"/>s in this segment. At 0 it holds no live entry.</summary>
+    /// <summary>
+    /// The number of <see cref="EntryRun"/>s in this segment. If the count is 0, the segment holds no live entry.
+    /// </summary>
     public int LiveRunCount { get; set; }
 
     /// <summary>
-    /// True if this process has written all of it, so that each <see cref="EntryRun.BatchOffsets"/> is complete.
+    /// True if the current process has written the whole segment, so that each <see cref="EntryRun.BatchOffsets"/> is
+    /// complete.
     /// </summary>
     public bool HasBatchOffsets { get; init; }
 }
@@ -36,10 +39,13 @@ internal sealed class EntryRun(WalSegment segment, ulong first, ulong last, long
 
     public ulong Last { get; private set; } = last;
 
-    /// <summary>The total size of their records. It is an estimate after <see cref="Trim"/>.</summary>
+    /// <summary>The total size of the entries' records. After <see cref="Trim"/>, the size is an estimate.</summary>
     public long Bytes { get; private set; } = bytes;
 
-    /// <summary>The offsets of the batches that hold them, if <see cref="WalSegment.HasBatchOffsets"/>.</summary>
+    /// <summary>
+    /// The offsets of the batches that contain the entries. Empty unless <see cref="WalSegment.HasBatchOffsets"/> is
+    /// true.
+    /// </summary>
     public List<uint> BatchOffsets { get; } = segment.HasBatchOffsets ? [segment.End] : [];
 
     public void Append(int recordBytes)
@@ -68,7 +74,9 @@ internal sealed class WalShard(ShardId id)
     // The position up to which log compaction has discarded the entries.
     public LogPosition Released { get; private set; }
 
-    /// <summary>Index of the last entry, or of <see cref="Released"/> if there is none.</summary>
+    /// <summary>
+    /// The index of the last entry, or the index of <see cref="Released"/> if the shard has no entries.
+    /// </summary>
     public ulong LastIndex { get; private set; }
 
     // The replicas of this shard that were removed from this node.
@@ -187,7 +195,7 @@ internal sealed class WalState
     private readonly Dictionary<ShardId, WalShard> _byId = [];
     private readonly SortedList<ShardId, WalShard> _ordered = [];
 
-    /// <summary>Ordered by id.</summary>
+    /// <summary>The shards, ordered by id.</summary>
     public IList<WalShard> Shards => _ordered.Values;
 
     public WalShard GetOrAddShard(ShardId id)

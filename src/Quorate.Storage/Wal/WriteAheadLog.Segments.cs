@@ -2,46 +2,56 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Wal;
 
-// Creates, rotates and frees segments, and copies live entries out of old ones so that those can be freed. An entry is
-// live until its shard discards it by log compaction or overwrites it. A checkpoint is the first batch of a segment,
-// with the state of all shards except their entries. A spare is a freed segment file that is kept for reuse.
+// Creates, rotates and frees segments, and copies live entries out of old segments so that those segments can be freed.
+// An entry is live until its shard discards it by log compaction or overwrites it. A checkpoint is the first batch of a
+// segment, and contains the state of all shards except their entries. A spare is a freed segment file that is kept for
+// reuse.
 public sealed partial class WriteAheadLog
 {
     private const int MaxBatchBytes = 1024 * 1024 * 1024;
 
-    // From this average sync size on, segments use fallocate. Zero-filling speeds up only smaller syncs.
+    // If the average number of bytes per sync is at least this value, segments are preallocated with fallocate instead
+    // of being filled with zeros. Zero-filling speeds up only smaller syncs.
     private const int BulkSyncBytes = 48 * 1024;
-    private const int CopyWindowBytes = 16 * 1024; // The batches of a quiet shard lie far apart.
+
+    // The read size for copying live entries. It is small, because the batches of a mostly idle shard lie far apart.
+    private const int CopyWindowBytes = 16 * 1024;
     private const string JobFileName = "next.tmp";
     private const string InlineFileName = "short.tmp";
 
-    // The index in _segments of the first needed segment. The next sync frees earlier ones.
+    // The index in _segments of the first needed segment. The next sync frees the earlier segments.
     private int _firstLiveIndex;
-    // The preallocated next segment. Its name is durable, and it has no valid batch yet.
+    // The preallocated next segment. Its directory entry is durable, and it has no valid batch yet.
     private WalSegment? _nextSegment;
     private SegmentJob? _job;
-    private long _lateSegmentBytes; // The length of the last segment that a job did not finish in time.
-    private long _periodBytes; // Written since the last EndPeriod.
+
+    // The length of the last segment that a SegmentJob had not finished creating when the log needed it.
+    private long _lateSegmentBytes;
+    private long _periodBytes; // The bytes written since the last periodic check for shrinking.
     private bool _isShrinking;
-    private bool _maySwitchToShortSegment; // TryShrink has not tried to switch to a short segment in this period.
+
+    // True if TryShrink may still try to switch to a short segment. Each periodic check for shrinking allows one
+    // attempt.
+    private bool _maySwitchToShortSegment;
     private bool _isCopying;
 
-    // A severe case of _isLowOnSpace: the disk was full at opening, or even a short segment did not fit.
+    // A severe case of _isLowOnSpace: the disk was full when the log was opened, or even a short segment did not fit.
     private bool _isOutOfSpace;
 
-    // Set when the disk has no room for a segment. Cleared when one of at least SegmentBytes / 4 fits.
+    // Set when the disk has no room for a segment. Cleared when a segment of at least SegmentBytes / 4 fits.
     private bool _isLowOnSpace;
 
     /// <summary>
-    /// Runs a job on another thread, and calls <see cref="PrepareNext"/> on the log's thread afterwards. The job must
-    /// have ended before the directory is opened again. Default: null, so the log does that work itself.
+    /// A callback that must run the given job on another thread, and afterwards call <see cref="PrepareNext"/> on the
+    /// log's thread. The job must have ended before the directory is opened again. Default: null, in which case the log
+    /// creates and deletes segments on its own thread.
     /// </summary>
     public Action<SegmentJob>? StartJob { get; set; }
 
     /// <summary>
-    /// Makes the next segment ready, and deletes segments beyond the spare ones. With <see cref="StartJob"/> it only
-    /// renames a file and syncs the directory, unless the disk is full. The caller can thus afford to call it after
-    /// each <see cref="Sync"/>.
+    /// Prepares the next segment, and deletes the freed segments that are not kept as spares. If <see cref="StartJob"/>
+    /// is set and the disk is not full, this method only renames a file and syncs the directory, so it is cheap enough
+    /// to call after each <see cref="Sync"/>.
     /// </summary>
     /// <exception cref="DiskException">
     /// With <see cref="DiskFault.Full"/>, there is no space for another segment. The log stays usable, but a later
@@ -86,8 +96,8 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Called periodically. If little was written since the last call and the log is much larger than that, it enables
-    /// <see cref="TryShrink"/>.
+    /// Decides whether the log should shrink, and must be called periodically. If little was written since the previous
+    /// call, and the log is much larger than the amount written, this method enables <see cref="TryShrink"/>.
     /// </summary>
     public void EndPeriod()
     {
@@ -98,13 +108,13 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>
-    /// Takes one short step to free the disk space of a nearly idle log: deletes the spare segments, switches to a
-    /// short segment, or copies the live entries out of the oldest. Call <see cref="PrepareNext"/> once it has returned
-    /// false.
+    /// Performs one short step to free the disk space of a nearly idle log: deletes the spare segments, switches to a
+    /// short segment, or copies the live entries out of the oldest segment. After this method has returned false, call
+    /// <see cref="PrepareNext"/>.
     /// </summary>
-    /// <returns>False if there was nothing to do, or if a job has to end first.</returns>
-    /// <exception cref="DiskException">The log may not be used any more.</exception>
-    /// <exception cref="CorruptFileException">An old segment is damaged. The log may not be used any more.</exception>
+    /// <returns>False if there was nothing to do, or if a <see cref="SegmentJob"/> is still running.</returns>
+    /// <exception cref="DiskException">An I/O operation failed. The log must not be used any more.</exception>
+    /// <exception cref="CorruptFileException">An old segment is damaged. The log must not be used any more.</exception>
     public bool TryShrink()
     {
         ThrowIfUnusable();
@@ -160,7 +170,7 @@ public sealed partial class WriteAheadLog
 
     private bool TryFreeOldestSegment()
     {
-        // Segments that an earlier copy has emptied wait only for a sync.
+        // If an earlier copy has already emptied segments, a sync is enough to free them.
         if (_firstLiveIndex == 0)
         {
             WalSegment oldest = _segments[0];
@@ -174,22 +184,25 @@ public sealed partial class WriteAheadLog
         return true;
     }
 
-    // True if segments are created and deleted in the background. On a full disk the log does that itself: the segments
-    // are short then, and a deletion must free its space at once.
+    // True if segments are created and deleted by background jobs. On a full disk, the log does that work on its own
+    // thread, because the segments are short then, and a deletion must free its space immediately.
     private bool UsesBackgroundJobs => StartJob is not null && !_isLowOnSpace;
 
     private bool UsesFallocate => _bytesPerSync >= BulkSyncBytes;
 
-    // As large as all existing segments together, up to SegmentBytes, so that a small log does not preallocate 128 MiB.
+    // The normal length of a new segment: the size of all existing segments together, or twice _lateSegmentBytes if
+    // that is greater, up to SegmentBytes. A small log thus avoids preallocating two full segments (128 MiB by
+    // default).
     private long NormalSegmentBytes =>
         Math.Clamp(Math.Max(DiskBytes, 2 * _lateSegmentBytes), _options.MinSegmentBytes, _options.SegmentBytes);
 
-    // After the disk was full, the segments grow by doubling, so that the next one does not take all the room that was
-    // freed.
+    // After the disk was full, each segment is at most twice as long as its predecessor, so that the next segment does
+    // not take all the space that was freed.
     private long NextSegmentBytes =>
         _isLowOnSpace ? Math.Min(NormalSegmentBytes, 2 * CurrentSegment.Length) : NormalSegmentBytes;
 
-    // Room for the batch that marks a clean stop is kept in every segment, so that a clean stop never needs a new one.
+    // Every segment reserves room for the batch that marks a clean stop, so that a clean stop never needs a new
+    // segment.
     private static long FreeBytesIn(WalSegment segment) => segment.Length - segment.End - BatchHeader.PaddedSize(0);
 
     private bool RotateIfFull(WalBatch batch)
@@ -203,7 +216,8 @@ public sealed partial class WriteAheadLog
         return true;
     }
 
-    // Makes the next segment current. It has room for the checkpoint in _controlBatch and this many more bytes.
+    // Makes the next segment the current segment. Ensures that it has room for the checkpoint in _controlBatch plus the
+    // given number of bytes.
     private void SwitchToNextSegment(long bytes)
     {
         long minBytes = BatchHeader.PaddedSize(BodyBytesOf(_controlBatch)) + bytes + BatchHeader.PaddedSize(0);
@@ -215,7 +229,7 @@ public sealed partial class WriteAheadLog
 
         if (_nextSegment is null)
         {
-            // If the background job has not finished the next segment, create a short one instead of waiting.
+            // If the background job has not finished the next segment, create a short segment instead of waiting.
             CollectJobResult();
             _lateSegmentBytes = _job?.NewSegment?.Length ?? _lateSegmentBytes;
             long wanted = UsesBackgroundJobs ? FindSpareLength(minBytes) ?? _options.MinSegmentBytes : NextSegmentBytes;
@@ -234,7 +248,8 @@ public sealed partial class WriteAheadLog
         PublishPaths();
     }
 
-    // On a full disk any segment that is long enough will do: a spare one of another length, or else a short new one.
+    // Prepares a segment of the wanted length. On a full disk, any segment of at least minBytes is acceptable: a spare
+    // segment of another length, or else a short new segment.
     private void PrepareSegmentThatFits(long wanted, long minBytes)
     {
         try
@@ -255,7 +270,7 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // A segment is renamed into place only once it has its full length, so recovery can treat a truncated one as
+    // A segment is renamed into place only after it has its full length, so recovery can treat a truncated segment as
     // corrupt.
     private void PrepareSegment(long length)
     {
@@ -279,8 +294,8 @@ public sealed partial class WriteAheadLog
         _nextSegment = new WalSegment(_highestSequence, path, length) { HasBatchOffsets = true };
     }
 
-    // Returns the length of a spare segment that can be the next one, or null. Sequence 0 marks the file that a
-    // SegmentJob has created, which is accepted even if another length is wanted now.
+    // Returns the length of a spare segment that can serve as the next segment, or null. Sequence number 0 marks the
+    // file that a SegmentJob has created, which is accepted even if a different length is wanted now.
     private long? FindSpareLength(long minBytes)
     {
         long wanted = NextSegmentBytes;
@@ -297,7 +312,7 @@ public sealed partial class WriteAheadLog
         else if (job.NewSegment is { } created) { _spares.Insert(0, created); }
     }
 
-    // Removes the spare segments that the log will not reuse from its list.
+    // Removes from _spares the segments that the log will not reuse, and returns them for deletion.
     private WalSegment[] RemoveSurplusSpares()
     {
         int spares = _isLowOnSpace ? 0 : _options.SpareSegments;
@@ -312,8 +327,8 @@ public sealed partial class WriteAheadLog
         return surplus;
     }
 
-    // Deletes the surplus segments. If background jobs are in use, a job does that, and also creates a segment of
-    // nextBytes unless that is 0.
+    // Deletes the surplus segments. If background jobs are in use, a job deletes them, and also creates a segment of
+    // nextBytes bytes unless nextBytes is 0.
     private void DeleteAndPrepare(WalSegment[] surplus, long nextBytes = 0)
     {
         if (!UsesBackgroundJobs)
@@ -327,9 +342,9 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // Copies the live entries of the oldest segment to the newest, so that the oldest can be freed. If they fill much
-    // of a segment, copying fills the log nearly as fast as it frees it, so it waits until three quarters of the log
-    // hold no live entries.
+    // Copies the live entries of the oldest segment to the newest segment, so that the oldest segment can be freed. If
+    // those entries fill much of a segment, copying consumes space nearly as fast as it frees space, so the copy is
+    // postponed until three quarters of the log hold no live entries.
     private void MaybeCopyOldest()
     {
         while (_segments[_firstLiveIndex].LiveRunCount == 0 && _firstLiveIndex < _segments.Count - 1)
@@ -345,7 +360,7 @@ public sealed partial class WriteAheadLog
 
         long live = LiveBytesIn(oldest);
         if (live > _options.SegmentBytes / 4 && 4 * _state.Shards.Sum(shard => shard.Runs.Sum(run => run.Bytes)) > _segments.Sum(segment => segment.Length)) { return; }
-        // The copies must not need another segment.
+        // When disk space is low, the copies must fit into the current segment.
         if (_isLowOnSpace && 2 * live > FreeBytesIn(CurrentSegment)) { return; }
         Probes.LaggingEntriesCopied.Hit();
         _isCopying = true;
@@ -353,8 +368,8 @@ public sealed partial class WriteAheadLog
         _isCopying = false;
     }
 
-    // Frees old segments that only a few entries of idle shards keep alive. On a full disk, this cannot wait until they
-    // are MaxSegmentsBehind old.
+    // Frees old segments that are needed only for a few entries of idle shards. On a full disk, the log cannot wait
+    // until those segments are MaxSegmentsBehind segments old.
     private void FreeOldSegments()
     {
         try
@@ -403,9 +418,9 @@ public sealed partial class WriteAheadLog
         copies.Clear();
     }
 
-    // Locates the live entries of a segment. This blocks all writes, so it reads only the batches with live entries if
-    // their offsets are known (HasBatchOffsets). If an entry was replaced within the segment, its last record there is
-    // the live one.
+    // Locates the live entries of a segment. No batch can be written while this method runs, so it reads only the
+    // batches with live entries if their offsets are known (HasBatchOffsets). If an entry was replaced within the
+    // segment, the segment's last record with that index is the live record.
     private SortedDictionary<(ShardId Shard, LogIndex Index), LiveRecord> FindLiveRecords(
         SegmentReader reader, WalSegment segment)
     {

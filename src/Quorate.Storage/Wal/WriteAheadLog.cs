@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Wal;
 
 /// <summary>
-/// The node's write-ahead log, with the hard states and entries of all shards. After <see cref="Sync"/> returns,
-/// everything written before it survives a power loss. One thread uses it at a time (the sync thread).
+/// The node's write-ahead log, which stores the Raft hard states and entries of all shards. After <see cref="Sync"/>
+/// returns, everything written before the call survives a power loss. Only one thread at a time (the sync thread) may
+/// use the log.
 /// </summary>
 /// <remarks>
 /// Call <see cref="Write"/> any number of times, then <see cref="Sync"/> once, then <see cref="PrepareNext"/>.
@@ -21,21 +22,23 @@ public sealed partial class WriteAheadLog : IDisposable
     private readonly WalState _state;
     private readonly BatchCipher? _cipher;
 
-    private readonly List<WalSegment> _segments;    // The log's segments, oldest first. Batches go to the last one.
+    // The log's segments, oldest first. Batches are appended to the last segment.
+    private readonly List<WalSegment> _segments;
     private readonly List<WalSegment> _spares;     // Reusable segments. None of them holds a live entry.
     // Files of earlier segments with bytes that no sync has covered yet.
     private readonly List<IFile> _unsyncedFiles = [];
-    // For each segment's first batch, and for the clean-stop batch.
+    // A reusable batch for checkpoints (the first batch of each segment) and for the clean-stop marker.
     private readonly WalBatch _controlBatch = new();
 
     private volatile string[] _paths = [];
     private IFile? _file;
     private WalPosition _end;       // The end of the last written batch. It never decreases.
-    private WalPosition _synced;    // Everything before it is durable. Invariant: _synced <= _end.
-    private ulong _firstLive;       // The first needed segment, as of the last header. It never decreases.
+    private WalPosition _synced; // Everything before this position is durable. Invariant: _synced <= _end.
+    // The sequence number of the first needed segment, as recorded in the last batch header. It never decreases.
+    private ulong _firstLive;
     private ulong _highestSequence; // No segment has a higher number. It never decreases.
     private long _unsyncedBytes;
-    private long _bytesPerSync; // A moving average.
+    private long _bytesPerSync; // A moving average of the bytes written per sync.
     private bool _failed;
     private bool _closed;
 
@@ -60,7 +63,7 @@ public sealed partial class WriteAheadLog : IDisposable
     /// </summary>
     public IReadOnlyList<string> SegmentPaths => _paths;
 
-    /// <summary>Bytes on disk, spare segments included.</summary>
+    /// <summary>The size of the log on disk, including the spare segments and the preallocated next segment.</summary>
     public long DiskBytes => _segments.Sum(segment => segment.Length) + _spares.Sum(segment => segment.Length) + (_nextSegment?.Length ?? 0);
 
     /// <summary>The number of segments in use, including the current one.</summary>
@@ -68,13 +71,15 @@ public sealed partial class WriteAheadLog : IDisposable
 
     private WalSegment CurrentSegment => _segments[^1];
 
-    /// <summary>Opens or creates the log and reads what it holds. Begins a new segment if there is room.</summary>
+    /// <summary>
+    /// Opens or creates the log and recovers its contents. Starts a new segment if the disk has room for one.
+    /// </summary>
     /// <param name="files">The file system.</param>
     /// <param name="directory">
     /// The log's own directory, which is created if necessary. Unknown files are ignored.
     /// </param>
-    /// <param name="options">Sizes. They may differ from those the log was written with.</param>
-    /// <param name="recovery">What the log holds.</param>
+    /// <param name="options">The options, which may differ from the options with which the log was written.</param>
+    /// <param name="recovery">The recovered contents of the log.</param>
     /// <exception cref="CorruptFileException">Synced data is damaged. Nothing was changed.</exception>
     /// <exception cref="DiskException">An I/O operation failed.</exception>
     public static WriteAheadLog Open(IFileSystem files, string directory, WalOptions options, out WalRecovery recovery)
@@ -88,8 +93,10 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <summary>Opens the log, and lets the caller validate the recovered state before the log is changed.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="directory">The log's own directory.</param>
-    /// <param name="options">Sizes.</param>
-    /// <param name="beforeFirstWrite">Receives the recovered state. If it throws, nothing is changed.</param>
+    /// <param name="options">The options, which may differ from the options with which the log was written.</param>
+    /// <param name="beforeFirstWrite">
+    /// Receives the recovered state. If the callback throws, the log is not changed.
+    /// </param>
     /// <exception cref="CorruptFileException">Synced data is damaged. Nothing was changed.</exception>
     /// <exception cref="DiskException">An I/O operation failed.</exception>
     public static WriteAheadLog Open(IFileSystem files, string directory, WalOptions options, Action<WalRecovery> beforeFirstWrite)
@@ -131,7 +138,10 @@ public sealed partial class WriteAheadLog : IDisposable
         return log;
     }
 
-    /// <summary>True if the directory, which must exist, has a segment. A log that was ever opened has one.</summary>
+    /// <summary>
+    /// True if the directory, which must exist, contains a segment. A log that was ever opened has at least one
+    /// segment.
+    /// </summary>
     /// <exception cref="DiskException">An I/O operation failed.</exception>
     public static bool Exists(IFileSystem files, string directory) =>
         files.List(directory).Any(name => SegmentReader.TryParseName(name, out _));
@@ -147,9 +157,9 @@ public sealed partial class WriteAheadLog : IDisposable
     /// Appends a batch with one write call, without syncing it, and ignores an empty batch. The caller may then reuse
     /// the batch. A batch larger than a segment gets a segment of its own size.
     /// </summary>
-    /// <exception cref="DiskException">The log may not be used any more.</exception>
+    /// <exception cref="DiskException">An I/O operation failed. The log must not be used any more.</exception>
     /// <exception cref="CorruptFileException">
-    /// An old segment with entries to copy is damaged. The log may not be used any more.
+    /// An old segment from which entries had to be copied is damaged. The log must not be used any more.
     /// </exception>
     public void Write(WalBatch batch)
     {
@@ -171,7 +181,7 @@ public sealed partial class WriteAheadLog : IDisposable
     }
 
     /// <summary>Makes all written batches durable.</summary>
-    /// <exception cref="DiskException">Unsynced batches may be lost. The log may not be used any more.</exception>
+    /// <exception cref="DiskException">Unsynced batches may be lost. The log must not be used any more.</exception>
     public void Sync()
     {
         ThrowIfUnusable();
@@ -187,8 +197,10 @@ public sealed partial class WriteAheadLog : IDisposable
         }
     }
 
-    /// <summary>Closes the files. A clean stop writes a last batch that marks all earlier ones as synced.</summary>
-    /// <remarks>It also syncs the unsynced batches. After a failure, it only closes the files.</remarks>
+    /// <summary>
+    /// Syncs the log, writes a clean-stop batch that marks all earlier batches as synced, and closes the files.
+    /// </summary>
+    /// <remarks>If the log has failed before, this method only closes the files.</remarks>
     public void Dispose()
     {
         if (_closed) { return; }
@@ -209,7 +221,7 @@ public sealed partial class WriteAheadLog : IDisposable
         }
     }
 
-    // Starts a new segment. It changes nothing that recovery relied on until that segment's first batch is durable.
+    // Starts a new segment. Nothing that recovery relied on is changed until the new segment's first batch is durable.
     private void StartAfterRecovery(LogRecovery recovered)
     {
         string tempPath = $"{_directory}/{JobFileName}";
@@ -273,15 +285,16 @@ public sealed partial class WriteAheadLog : IDisposable
         _end = new WalPosition(CurrentSegment.Sequence, CurrentSegment.End);
     }
 
-    // The first write into a page is padded to the end of that page. The kernel would otherwise read the page from the
-    // disk if it is not cached.
+    // Returns the length of a batch's write. The first write into a page is padded to the end of that page, because the
+    // kernel would otherwise read the page from disk if the page is not cached.
     private int BytesToWrite(long start, long end)
     {
         long lastPage = (end - 1) / _options.PageBytes * _options.PageBytes;
         return (int)((lastPage < start ? end : lastPage + _options.PageBytes) - start);
     }
 
-    // An empty batch takes one sector with or without encryption.
+    // Returns the size of the batch's body, including the encryption overhead. An empty batch still takes one sector,
+    // with or without encryption.
     private int BodyBytesOf(WalBatch batch) => batch.Bytes + (_cipher is null ? 0 : IRecordCipher.Overhead);
 
     private void SyncFiles()

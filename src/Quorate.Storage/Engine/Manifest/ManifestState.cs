@@ -16,7 +16,7 @@ internal sealed class ManifestState
 
     public IEnumerable<(int Level, TableInfo Table)> Tables => _tables.Values;
 
-    // Applies the edit and returns null, or returns why it contradicts the state.
+    // Applies the edit. Returns null on success, or else a description of how the edit contradicts the state.
     public string? Apply(ManifestEdit edit)
     {
         if (edit.NextFile < NextFile) { return $"file numbers go back from {NextFile} to {edit.NextFile}"; }

@@ -3,14 +3,15 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Iterates over a table file through its index. It stays within the manifest's bounds for the file, except with
-/// <see cref="BlockUse.Check"/>. Those bounds are narrower than the file's after a shard split. One cursor can be
-/// reused for several files. A separated value is stored in a value file, and the record holds a pointer to it,
-/// possibly followed by the value's first bytes (its head).
+/// Iterates over a table file through its index. The cursor stays within the key bounds that the manifest records for
+/// the file, except with <see cref="BlockUse.Check"/>. After a shard split, those bounds may be narrower than the
+/// file's contents. One cursor can be reused for several files. A separated value is stored in a value file, and its
+/// record holds a pointer to the value, possibly followed by the value's first bytes (its head).
 /// </summary>
 internal sealed class TableCursor(BlockUse use) : SourceCursor
 {
-    private readonly List<BlockCursor> _path = []; // The index from its top down, then the data block.
+    // One cursor per index level, starting at the root, followed by the cursor of the data block.
+    private readonly List<BlockCursor> _path = [];
     private BlockCursor _data = null!; // The cursor of the data block, _path[_depth]. SetTable sets it.
     private TableFile? _table;
     private ReadAhead? _readAhead;
@@ -54,7 +55,8 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
 
     private CursorValues Values => _values ??= new(fillsCache: use is BlockUse.Point or BlockUse.Scan);
 
-    // Switches to a table. If it is another one, the caller must seek before it reads.
+    // Switches the cursor to a table. If the table differs from the current table, the caller must seek before it
+    // reads.
     public TableCursor SetTable(TableFile table)
     {
         if (table == _table) { return this; }
@@ -135,7 +137,8 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
     }
 
     /// <summary>
-    /// Returns and clears the last key of the corrupt block at which a move failed; null if there is none.
+    /// Returns and clears the last key of the corrupt block at which a cursor move failed. Returns null if no move has
+    /// failed at such a block.
     /// </summary>
     public byte[]? TakeDamagedBlockLastKey()
     {
@@ -181,7 +184,8 @@ internal sealed class TableCursor(BlockUse use) : SourceCursor
         ThrowIfInconsistent(_data.IsValid);
     }
 
-    // Finds the data block for a key without reading that block. Returns false if all keys are smaller.
+    // Finds the data block for a key without reading that block. Returns false if all keys of the table are smaller
+    // than the key.
     public bool TryLocate(ReadOnlySpan<byte> key, out BlockHandle block)
     {
         block = default;

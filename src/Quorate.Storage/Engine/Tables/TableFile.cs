@@ -3,7 +3,7 @@ using Quorate.Core;
 
 namespace Quorate.Storage.Engine;
 
-/// <summary>The purpose of a block read, which determines how it uses the cache.</summary>
+/// <summary>The purpose of a block read, which determines how the read uses the block cache.</summary>
 internal enum BlockUse
 {
     /// <summary>A point read.</summary>
@@ -12,10 +12,10 @@ internal enum BlockUse
     /// <summary>A range scan.</summary>
     Scan,
 
-    /// <summary>A job's sequential read. It reads ahead and does not fill the cache.</summary>
+    /// <summary>A background job's sequential read, which reads ahead and does not fill the cache.</summary>
     Sequential,
 
-    /// <summary>A job's random read. It does not read ahead or fill the cache.</summary>
+    /// <summary>A random read, such as by a background job, which neither reads ahead nor fills the cache.</summary>
     Sample,
 
     /// <summary>A verification, which always reads from disk.</summary>
@@ -59,7 +59,7 @@ internal sealed class TableFile : EngineFile
         ReferencedValueFiles = [.. Properties.Values.Select(use => values.Open(use.File, use.Length))];
         ValueBytes = (long)((Int128)Properties.Values.Sum(static use => use.Bytes) * Bytes / info.Length);
         foreach (ValueFile valueFile in ReferencedValueFiles) { valueFile.UseCache(cache, usesCacheReserve); }
-        // Last, so that a failure leaks no reference.
+        // The references are acquired last, so that a failure in this constructor leaks no reference.
         foreach (ValueFile valueFile in ReferencedValueFiles) { valueFile.Acquire(); }
     }
 
@@ -75,27 +75,29 @@ internal sealed class TableFile : EngineFile
 
     public TableProperties Properties { get; }
 
-    // True if the manifest's bounds are narrower than the file's, because a shard split gave the rest to another
-    // engine.
+    // True if the manifest's bounds are narrower than the file's contents, because a shard split assigned the remaining
+    // keys to another engine.
     public bool HasNarrowedBounds { get; }
 
-    // The size of the visible part, to the nearest block.
+    // The size of the part of the file that lies within the manifest's bounds, to the nearest block.
     public long Bytes { get; }
 
-    // The bytes in value files (blob files) that it points to. If HasNarrowedBounds, this is an estimate.
+    // The bytes in value files (blob files) that this table points to. If HasNarrowedBounds is true, this is an
+    // estimate.
     public long ValueBytes { get; }
 
-    // True if it points to "large" values: those that are separated because of EngineOptions.LargeValueBytes.
+    // True if this table points to "large" values, which are the values that are separated because of
+    // EngineOptions.LargeValueBytes.
     public bool HasLargeValues => Footer.Version >= TableFormat.ValueHeadsVersion;
 
-    // The size that the compaction picker uses. It includes separated values if the table has large ones. Otherwise
-    // small tables of pointers would be compacted too seldom, and overwritten values would stay on disk.
+    // The size that the compaction picker uses. The size includes the separated values if the table has large values.
+    // Otherwise, small tables of pointers would be compacted too seldom, and overwritten values would stay on disk.
     public long CompactionBytes => Bytes + (HasLargeValues ? ValueBytes : 0);
 
     // The range tombstones, which hide the records of older tables.
     public KeyRanges RangeTombstones { get; }
 
-    // The value files that it points into, in the order of Properties.Values.
+    // The value files that this table points into, in the order of Properties.Values.
     public ImmutableArray<ValueFile> ReferencedValueFiles { get; }
 
     // The root block of the index. Like the filter, it stays in memory outside the cache while the file is open.
@@ -126,7 +128,7 @@ internal sealed class TableFile : EngineFile
 
     public bool MayContain(ulong hash) => BloomFilter.MayContain((_filter ?? Reload(ref _filter, Footer.Filter, "the filter")).Span, hash);
 
-    // Returns a verified block, with a reference for the caller.
+    // Returns a verified block. The caller must release the block.
     public Block ReadBlock(BlockHandle handle, BlockUse use)
     {
         if (use == BlockUse.Check) { return ReadFromDisk(handle, "the block"); }
@@ -134,7 +136,7 @@ internal sealed class TableFile : EngineFile
         if (_cache.Find(_cacheFileId, handle.Offset, isForJob) is { } cached)
         {
             if (cached.StoredLength == handle.Length) { return cached; }
-            cached.Release(); // A damaged index may name part of another block.
+            cached.Release(); // A damaged index entry may specify the wrong length for this offset.
         }
 
         Block block = ReadFromDisk(handle, "the block");
@@ -142,7 +144,8 @@ internal sealed class TableFile : EngineFile
         return block;
     }
 
-    // Returns a verified block for a sequential reader. It bypasses the cache, which would mostly miss.
+    // Returns a verified block for a sequential reader. The read bypasses the block cache, because most lookups there
+    // would miss.
     public Block ReadSequential(BlockHandle handle, ReadAhead readAhead)
     {
         if (readAhead.TryRead(File, handle.Offset, StoredBlock.SizeOnDisk(Footer.Version, handle.Length), out ReadOnlySpan<byte> stored))
@@ -158,7 +161,8 @@ internal sealed class TableFile : EngineFile
             block.Release();
         }
 
-        return ReadFromDisk(handle, "the block"); // Reports the defect, unless it was transient.
+        // Throws if the defect is persistent, and succeeds if it was transient.
+        return ReadFromDisk(handle, "the block");
     }
 
     // Returns the value file that a pointer of this table refers to.
@@ -186,7 +190,7 @@ internal sealed class TableFile : EngineFile
     public void Prefetch(BlockHandle handle) =>
         File.Prefetch(handle.Offset, StoredBlock.SizeOnDisk(Footer.Version, handle.Length));
 
-    // As ReadBlock, but it bypasses the block cache.
+    // Like ReadBlock, but bypasses the block cache.
     public Block ReadFromDisk(BlockHandle handle, string description)
     {
         return Read(handle, description, _cache.PoolFor(_cacheFileId, handle.Offset));
@@ -208,8 +212,9 @@ internal sealed class TableFile : EngineFile
         return TableFooter.Bytes + Footer.Properties.Length + (long)Footer.Filter.Length + Footer.Index.Length;
     }
 
-    // One step of scrubbing: verifies data blocks from a key until the byte count reaches the limit. Returns the key at
-    // which to resume, or null at the end. The first step also verifies the metadata blocks.
+    // One step of scrubbing: verifies data blocks, starting at the key "from", until the byte count reaches the limit.
+    // Returns the key at which to resume, or null at the end of the file. The first step also verifies the metadata
+    // blocks.
     public override byte[]? VerifyPart(byte[] from, long limit, ref long bytes)
     {
         if (from.Length == 0) { bytes += CheckMetadata(); }
@@ -249,11 +254,11 @@ internal sealed class TableFile : EngineFile
         foreach (ValueFile file in ReferencedValueFiles) { file.Release(); }
     }
 
-    // Returns the offset of the data block that a seek for the key would reach. It reads only the index.
+    // Returns the offset of the data block that a seek for the key would reach. Only index blocks are read.
     public long OffsetOf(ReadOnlySpan<byte> key, TableCursor cursor) => cursor.SetTable(this).TryLocate(key, out BlockHandle block) ? block.Offset : Footer.Index.Offset;
 
-    // The index root divides the file into parts of about equal size. Returns their number, and how many end with a key
-    // that passes the test.
+    // The entries of the index root divide the file into parts of about equal size. Returns the number of parts within
+    // the manifest's bounds, and the number of those parts whose last key satisfies the predicate.
     public (int All, int Passing) CountRootEntries(KeyPredicate test)
     {
         var index = new BlockCursor();
@@ -264,7 +269,7 @@ internal sealed class TableFile : EngineFile
             (int all, int passing) = (0, 0);
             for (index.SeekFirst(); index.IsValid; index.Next())
             {
-                if (!Info.IsInBounds(index.Key)) { continue; } // The part belongs to another engine.
+                if (!Info.IsInBounds(index.Key)) { continue; } // A shard split assigned this part to another engine.
                 all++;
                 if (test(index.Key)) { passing++; }
             }
@@ -304,8 +309,8 @@ internal sealed class TableFile : EngineFile
         try { return ReadOnce(handle, description, pool); }
         catch (CorruptFileException)
         {
-            // A corrupt block forces the whole replica to be rebuilt, so read it again from disk first. A bit may have
-            // flipped in transit or in the page cache.
+            // A corrupt block forces the whole replica to be rebuilt, so read the block from disk once more before
+            // reporting it. A bit may have flipped during the transfer from the disk or in the page cache.
             File.DropPageCache(handle.Offset, StoredBlock.SizeOnDisk(Footer.Version, handle.Length));
             return ReadOnce(handle, description, pool);
         }

@@ -6,12 +6,12 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>The manifest's entry for a table file.</summary>
 /// <param name="Number">
-/// The file number, which is its name and part of each checksum. An engine never reuses a number that its manifest has
-/// listed.
+/// The file number, which determines the file name and is covered by each checksum. An engine never reuses a number
+/// that its manifest has listed.
 /// </param>
 /// <param name="Length">The file size in bytes.</param>
 /// <param name="Records">The number of records, including tombstones.</param>
-/// <param name="Smallest">The inclusive lower bound of its visible keys and range tombstones.</param>
+/// <param name="Smallest">The inclusive lower bound of the table's visible keys and range tombstones.</param>
 /// <param name="End">
 /// The exclusive upper bound. After a shard split, the bounds may be narrower than the file's contents, and the keys
 /// outside them are not visible.
@@ -131,22 +131,22 @@ internal readonly record struct TableFooter(BlockHandle Filter, BlockHandle Prop
 /// <summary>The statistics and bounds that a table file stores about itself.</summary>
 /// <param name="Records">The number of records, including tombstones.</param>
 /// <param name="Tombstones">The number of tombstones.</param>
-/// <param name="DataBlocks">Blocks that hold records.</param>
-/// <param name="KeyBytes">Bytes of all keys, uncompressed.</param>
-/// <param name="ValueBytes">Bytes of all values, including those in value files.</param>
-/// <param name="Smallest">First key.</param>
-/// <param name="Largest">Last key.</param>
+/// <param name="DataBlocks">The number of blocks that hold records.</param>
+/// <param name="KeyBytes">The total uncompressed size of the keys in bytes.</param>
+/// <param name="ValueBytes">The total size of the values in bytes, including the values in value files.</param>
+/// <param name="Smallest">The first key.</param>
+/// <param name="Largest">The last key.</param>
 /// <param name="Ranges">
 /// The range tombstones. They hide only the records of older files, never those of this file.
 /// </param>
 internal sealed record TableProperties(
     ulong Records, ulong Tombstones, ulong DataBlocks, ulong KeyBytes, ulong ValueBytes, byte[] Smallest, byte[] Largest, KeyRanges Ranges)
 {
-    // The latest logical write time, such as an MVCC revision, that the state machine has encoded in its keys, or
-    // ulong.MaxValue if that is unknown.
+    // The latest logical write time, such as an MVCC revision, that the state machine has encoded in this table's keys,
+    // or ulong.MaxValue if that time is unknown.
     public ulong MaxWriteTime { get; init; } = ulong.MaxValue;
 
-    // The value files (blob files) that it points into, sorted by number.
+    // The value files (blob files) that the table points into, sorted by file number.
     public ValueFileUsage[] Values { get; init; } = [];
 
     // Returns the inclusive lower and the exclusive upper bound of the keys and range tombstones.
@@ -188,7 +188,7 @@ internal sealed record TableProperties(
     }
 }
 
-/// <summary>The constants of table files. Files.md has the whole format.</summary>
+/// <summary>The constants of the table file format. Files.md describes the whole format.</summary>
 internal static class TableFormat
 {
     public const ulong Magic = 0x315453534D4C5251; // "QRLMSST1"
@@ -198,7 +198,7 @@ internal static class TableFormat
     public const uint WriteTimeVersion = 4;  // Adds TableProperties.MaxWriteTime.
     public const uint ValuePointersVersion = 5; // Adds pointers into value files.
     public const uint ValueHeadsVersion = 6;  // Adds pointers that are followed by the value's first bytes.
-    public const int MaxIndexDepth = 32; // A level has at most half as many blocks as the one below.
+    public const int MaxIndexDepth = 32; // Each index level has at most half as many blocks as the level below it.
     public const string Extension = ".sst";
 
     private static readonly SearchValues<char> HexDigits = SearchValues.Create("0123456789abcdef");

@@ -5,11 +5,11 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Writes the output of a flush or compaction: tables, and value files (blob files) for values that are stored apart
-/// from their keys. It uses the file numbers that were reserved for the job. The first value file of a table has the
-/// table's number. In a compaction, a streak is a stretch of keys in which the two input levels do not interleave:
+/// from their keys. The files use the numbers that were reserved for the job. The first value file of a table has the
+/// table's number. In a compaction, a streak is a sequence of keys in which the two input levels do not interleave:
 /// records from the lower (output) level, followed by records from the upper level, as when a queue is appended to. An
-/// output ends after a long streak, because new writes are unlikely to fall into it, so later compactions can skip it
-/// (<see cref="UntouchedFiles"/>).
+/// output file ends after a long streak. New writes are unlikely to fall into the key range of such a file, so later
+/// compactions can skip the file (<see cref="UntouchedFiles"/>).
 /// </summary>
 internal sealed class TableOutputs(EngineContext context, int level, ulong firstNumber, int reservedNumbers)
     : IDisposable
@@ -19,12 +19,12 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     private TableWriter? _writer;
     private ValueWriter? _valueWriter;
     private byte[] _outputLowerBound = []; // The lower bound of the current output.
-    private int _skippedPassed; // How many of the skipped files lie before that key.
+    private int _skippedPassed; // The number of SkippedTables that lie before _outputLowerBound.
     private long _streakLength; // The number of records of the current streak in the current output.
     private bool _isFromLowerLevel; // The current record comes from the lower level.
 
-    // Files of the target level that the compaction does not rewrite, in key order. No output may span one, so each
-    // needs a reserved number.
+    // The files of the target level that the compaction does not rewrite, in key order. No output file may span a
+    // skipped file, so each skipped file requires one more reserved file number.
     public ImmutableArray<TableFile> SkippedTables { get; init; } = [];
 
     // The sorted numbers of the value files that are being garbage collected. Their values are copied to new files.
@@ -36,7 +36,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     // The range tombstones to write. Each output gets the part within its bounds.
     public KeyRanges RangeTombstones { get; set; } = KeyRanges.None;
 
-    // How many of the reserved numbers are in use. If the job fails, the files with those numbers are deleted.
+    // The number of reserved file numbers that are in use. If the job fails, the files with those file numbers are
+    // deleted.
     public int UsedNumbers { get; private set; }
 
     public List<TableFile> Tables { get; } = [];
@@ -46,21 +47,22 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     // The total size of the finished files.
     public long Bytes { get; private set; }
 
-    // Without a spare number, the current output grows beyond its target size.
+    // True if a reserved file number is available for another output. If none is, the current output grows beyond its
+    // target size.
     private bool HasSpareNumber => UsedNumbers + SkippedTables.Length - _skippedPassed < reservedNumbers;
 
     // Registers an existing value file that added records may point into.
     public void AddValueFile(ValueFile file) => _valueFiles.Add(file);
 
-    // Called for each record that a compaction reads. A return to the lower level starts a new streak, unless the
-    // current one is already long enough to end the output.
+    // Called for each record that a compaction reads. A record from the lower level that follows a record from the
+    // upper level starts a new streak, unless the current streak is already long enough to end the output file.
     public void TrackInputLevel(bool isFromLowerLevel)
     {
         if (isFromLowerLevel && !_isFromLowerLevel && _streakLength < MaxStreak) { _streakLength = 0; }
         _isFromLowerLevel = isFromLowerLevel;
     }
 
-    // Writes the cursor's current record, or a tombstone in its place.
+    // Writes the cursor's current record, or a tombstone for its key if isDeleted is true.
     public void Add(SourceCursor record, bool isDeleted, long targetFileBytes = long.MaxValue)
     {
         ReadOnlySpan<byte> key = record.Key;
@@ -93,8 +95,9 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
 
     private void AddValue(TableWriter table, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        // A large value goes to a value file, and the table keeps its first bytes. A bulk value, whose key the state
-        // machine has marked for separation, goes there without leaving any bytes in the table.
+        // A large value goes to a value file, and the table keeps the value's first bytes. A bulk value (a value whose
+        // key the state machine has marked for separation) also goes to a value file, but the table keeps none of its
+        // bytes.
         if (context.HeadLength(key, value) is { } headLength && headLength < value.Length)
         {
             bool compresses = context.Options.CompressFromLevel < TableSet.LevelCount;
@@ -105,8 +108,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         else { table.Add(key, value, isTombstone: false); }
     }
 
-    // Value files stay small, because garbage collecting one needs free space for a copy of its live values, even on a
-    // nearly full disk.
+    // Value files are kept small, because garbage collecting a value file needs free space for a copy of its live
+    // values, and that must be possible even on a nearly full disk.
     private ValueWriter GetValueWriter()
     {
         if (_valueWriter?.Bytes >= context.Options.FileBytes && HasSpareNumber)
@@ -154,7 +157,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         _valueFiles.Dispose();
     }
 
-    // After a failure: closes what is open. The files are deleted by another job.
+    // Closes the open files after a failure. A CleanupJob deletes the files later.
     public void Dispose()
     {
         _writer?.Dispose();
@@ -167,7 +170,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     }
 
     // True if the output may end before this key. Records with the same Bloom filter prefix stay in one file, up to
-    // four times the size limit, because a compaction filter can drop more when it sees them all.
+    // four times the size limit, because a compaction filter can drop more records when it sees all records of a
+    // prefix.
     private bool CanSplitBefore(ReadOnlySpan<byte> key, long targetFileBytes) =>
         _writer!.SizeForSplitting / 4 >= targetFileBytes
         || (_isFromLowerLevel && _streakLength / 4 >= MaxStreak)
@@ -189,7 +193,8 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
         _writer is null ? key.SequenceCompareTo(_outputLowerBound) >= 0 : key.SequenceCompareTo(_writer.LastKey) > 0,
         $"key {Convert.ToHexString(key)} is out of order in level {level}");
 
-    // Writes the records and range tombstones before a key that are in no finished file yet. An empty key means all.
+    // Finishes the current output file, with the range tombstones before the key that are not in a finished file yet.
+    // An empty key means no upper bound.
     private void FinishOutputBefore(ReadOnlySpan<byte> key)
     {
         KeyRanges ranges = RangeTombstones.Within(_outputLowerBound, key);

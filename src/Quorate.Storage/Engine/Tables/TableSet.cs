@@ -5,9 +5,9 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// An immutable set of tables (LevelDB's Version), which keeps its files on disk while it is referenced. The files of
-/// level 0 may overlap, and are ordered newest first. Those of each lower level are sorted and disjoint. Of two records
-/// of a key, the one in the higher level (the lower number) is newer. Large values may be stored in value files (blob
-/// files), to which the tables point.
+/// level 0 may overlap, and are ordered newest first. The files of each lower level are sorted and disjoint. If two
+/// levels have a record of the same key, the record in the higher level (the level with the lower number) is newer.
+/// Large values may be stored in value files (blob files), to which the tables point.
 /// </summary>
 internal sealed class TableSet : RefCounted
 {
@@ -18,7 +18,7 @@ internal sealed class TableSet : RefCounted
     private readonly long[] _compensatedBytes = new long[LevelCount];
     private readonly long _bottomRecordBytes; // The average size of a record in the bottom level.
 
-    // Takes a reference on every table, which holds its value files.
+    // Acquires a reference to every table. Each table in turn holds references to its value files.
     public TableSet(ImmutableArray<ImmutableArray<TableFile>> levels, LiveValues? values = null)
     {
         Levels = levels;
@@ -57,7 +57,7 @@ internal sealed class TableSet : RefCounted
     // levels. The files of a run are sorted and disjoint.
     public ImmutableArray<ImmutableArray<TableFile>> Runs { get; }
 
-    // For each run, the latest logical write time (such as an MVCC revision) of a key in that run or an older one.
+    // For each run, the latest logical write time (such as an MVCC revision) of any key in that run or in an older run.
     public ImmutableArray<ulong> MaxWriteTimeFrom { get; }
 
     // For each run, its range tombstones, which hide the records of older runs.
@@ -71,11 +71,12 @@ internal sealed class TableSet : RefCounted
     // The bytes in value files that newer range tombstones cover. AnalyzeForCompaction sets it.
     public long RangeDeletedValueBytes { get; private set; }
 
-    // True if those bytes justify a compaction: they exceed an eighth of the value files, and four times the size of
-    // the tables that it might rewrite.
+    // True if RangeDeletedValueBytes justifies a compaction: it exceeds both an eighth of the size of the value files,
+    // and four times the size of the tables that the compaction might rewrite.
     public bool HasManyRangeDeletedValues => RangeDeletedValueBytes > Math.Max(Values.Bytes / 8, 4 * Bytes);
 
-    // Adjacent bottom files that newer range tombstones mostly cover. AnalyzeForCompaction sets it.
+    // Adjacent files of the bottom level that newer range tombstones mostly cover. AnalyzeForCompaction sets this
+    // property.
     public ImmutableArray<TableFile> MostlyRangeDeletedFiles { get; private set; } = [];
 
     // The files that a compaction of level 0 need not rewrite, because no newer key falls into them.
@@ -85,7 +86,7 @@ internal sealed class TableSet : RefCounted
     // The files that newer range tombstones cover entirely.
     public ImmutableArray<TableFile> Hidden { get; }
 
-    // The number of runs (Pebble's sublevels) in level 0. A point read consults at most one file of each.
+    // The number of sorted runs (Pebble's sublevels) in level 0. A point read consults at most one file of each run.
     public int Level0Runs { get; }
 
     public long Bytes { get; }
@@ -99,7 +100,7 @@ internal sealed class TableSet : RefCounted
 
     public long Records { get; }
 
-    // True if no other set, and no job, holds a reference to any of its tables.
+    // True if no other table set and no job holds a reference to any table of this set.
     public bool IsSoleOwner => Levels.All(static level => level.All(static table => table.HasRefCount(1)));
 
     // Reopens the files that CloseFiles has closed.
@@ -108,7 +109,7 @@ internal sealed class TableSet : RefCounted
         foreach (EngineFile file in Levels.SelectMany(static level => level).Concat<EngineFile>(Values.Files)) { file.EnsureOpen(); }
     }
 
-    // Closes all files until their next read. Returns true if any was open.
+    // Closes all files. Each file is reopened by its next read. Returns true if any file was open.
     public bool CloseFiles()
     {
         bool wereOpen = Values.CloseHandles();
@@ -123,16 +124,17 @@ internal sealed class TableSet : RefCounted
     // True if no level below has files.
     public bool IsBottommost(int level) => Levels.Skip(level + 1).All(static below => below.IsEmpty);
 
-    // The sum of TableFile.CompactionBytes.
+    // Returns the sum of TableFile.CompactionBytes over the tables of a level.
     public long BytesOf(int level) => _bytes[level];
 
-    // The compensated size: if most records are tombstones, it adds an estimate of the space that they will free. By
-    // its own size, such a file would wait too long for a compaction.
+    // Returns the compensated size of a table. If most of the table's records are tombstones, the size includes an
+    // estimate of the space that the tombstones will free. Judged by its actual size, such a table would wait too long
+    // for a compaction.
     public long CompensatedBytesOf(TableFile table) =>
         table.CompactionBytes
         + (Math.Max(0, (2 * (long)table.Properties.Tombstones) - (long)table.Info.Records) * _bottomRecordBytes);
 
-    // The compensated size of a level. It is 0 for level 0 and the bottom.
+    // Returns the compensated size of a level, or 0 for level 0 and the bottom level.
     public long CompensatedBytesOf(int level) => _compensatedBytes[level];
 
     // Returns the index of the first file in a sorted level that ends after the key.
@@ -150,7 +152,8 @@ internal sealed class TableSet : RefCounted
         return low;
     }
 
-    // Recovery would reject a manifest that breaks these rules, so an edit checks them before it is written.
+    // Recovery would reject a manifest that violates these invariants, so ManifestJob checks them before it writes an
+    // edit.
     public void CheckInvariants(ulong nextFile)
     {
         for (int level = 0; level < LevelCount; level++)
@@ -168,7 +171,8 @@ internal sealed class TableSet : RefCounted
         }
     }
 
-    // Computes the inputs of the compaction picker that require reading files. It must run before the set is shared.
+    // Computes those inputs of the compaction picker that require reading files. This method must run before the set is
+    // shared with other threads.
     public void AnalyzeForCompaction(EngineOptions options)
     {
         RangeDeletedValueBytes = RangeDeletedValues.Estimate(this);
@@ -176,7 +180,7 @@ internal sealed class TableSet : RefCounted
         SkippableFiles = UntouchedFiles.Find(this, options);
     }
 
-    // Returns a new set, which the caller owns. It does not mark the removed files as obsolete.
+    // Returns a new set, which the caller owns. This method does not mark the removed files as obsolete.
     public TableSet With(IReadOnlyCollection<TableFile> removed, IReadOnlyCollection<(int Level, TableFile Table)> added)
     {
         var levels = new List<TableFile>[LevelCount];
@@ -242,7 +246,7 @@ internal sealed class TableSet : RefCounted
 
 /// <summary>Iterates over the files of a sorted run as one source.</summary>
 /// <param name="tables">The files.</param>
-/// <param name="use">The purpose of its block reads.</param>
+/// <param name="use">The purpose of the cursor's block reads.</param>
 /// <param name="rangeTombstones">The run's range tombstones, which hide the records of older sources.</param>
 internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRanges rangeTombstones) : SourceCursor
 {
@@ -328,7 +332,8 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
     /// <inheritdoc cref="TableCursor.TakeDamagedBlockLastKey"/>
     protected byte[]? TakeDamagedEnd() => _cursor.TakeDamagedBlockLastKey();
 
-    // A file may have no record on this side of the key, because of a range tombstone at its edge or a shard split.
+    // A file may have no record in the direction of the move, because a range tombstone extends its bounds or a shard
+    // split has narrowed them.
     private void SkipEmptyForward()
     {
         while (_fileIndex >= 0 && !_cursor.IsValid && TryMoveToFile(_fileIndex + 1)) { _cursor.SeekFirst(); }

@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Reads all records of a table file, including those outside the manifest's bounds. It checks their checksums, their
-/// order, and the totals in the file's properties.
+/// Reads all records of a table file, including those outside the manifest's bounds. Verifies the block checksums, the
+/// order of the keys, and the totals in the file's properties.
 /// </summary>
 internal static class TableVerifier
 {

@@ -9,7 +9,8 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 internal sealed class TableWriter : IDisposable
 {
-    private const int WriteBufferBytes = 256 * 1024; // Bytes handed to the file system at a time.
+    // The number of bytes that are buffered before each write to the file system.
+    private const int WriteBufferBytes = 256 * 1024;
     // Large values count toward SizeForSplitting with an eighth of their bytes.
     private const int LargeValueDivisor = 8;
 
@@ -21,14 +22,18 @@ internal sealed class TableWriter : IDisposable
     private readonly uint _version;
     private readonly ByteWriter _writeBuffer = new(WriteBufferBytes + (WriteBufferBytes / 4));
     private readonly BlockBuilder _data = new();
-    private readonly List<BlockBuilder> _index = [new()]; // One per level of the index, the lowest first.
+
+    // One builder per index level, starting with the lowest level.
+    private readonly List<BlockBuilder> _index = [new()];
     private readonly ByteWriter _handleBuffer = new();
     private readonly List<ulong> _filterHashes = [];
     private readonly ByteWriter _pointerBuffer = new();
     private readonly CompressionBackoff _backoff = new();
     // For each value file, the number and size of the values that this table points to. Finish adds the files' lengths.
     private readonly List<ValueFileUsage> _valueFileUses = [];
-    private readonly Dictionary<ulong, int> _useIndexByFile = []; // By value file, its index in that list.
+
+    // Maps a value file's number to its index in _valueFileUses.
+    private readonly Dictionary<ulong, int> _useIndexByFile = [];
     private long _flushedBytes;
     private byte[]? _smallest;
     private byte[] _largest = [];
@@ -40,8 +45,8 @@ internal sealed class TableWriter : IDisposable
     private ulong _maxWriteTime;
     private long _largeBytes;
 
-    // mayHaveRangesOrPointers must be true if the table may get range tombstones or value pointers, which version 1
-    // cannot hold.
+    // mayHaveRangesOrPointers must be true if range tombstones or value pointers may be added to the table, because
+    // format version 1 cannot store them.
     public TableWriter(IFileSystem files, string directory, ulong number, EngineOptions options, EngineKeys keys, int level, bool mayHaveRangesOrPointers = false)
     {
         _number = number;
@@ -53,15 +58,15 @@ internal sealed class TableWriter : IDisposable
         _file = files.Open(EngineFiles.PathOf(directory, TableFormat.NameOf(number)), OpenMode.Create);
     }
 
-    // Bytes of the blocks that are complete.
+    // The size of the finished blocks in bytes.
     public long Bytes => _flushedBytes + _writeBuffer.Length;
 
-    // The size that decides when the table ends: its own bytes, or an eighth of the large values that it points to in
-    // value files. This limits how much a garbage collection job copies for one table. Counting those values in full
-    // would make many tiny tables.
+    // The size that determines when the table is finished: the greater of the table's own size and an eighth of the
+    // size of the large values that it points to in value files. This limits how much a garbage collection job copies
+    // for one table. Counting those values in full would produce many tiny tables.
     public long SizeForSplitting => Math.Max(Bytes, _largeBytes / LargeValueDivisor);
 
-    // The number of blocks that it has tried to compress.
+    // The number of blocks that the writer has tried to compress.
     public int CompressionAttempts => _backoff.Attempts;
 
     public ReadOnlySpan<byte> LastKey => _data.Count > 0 ? _data.LastKey : _largest;
@@ -104,7 +109,8 @@ internal sealed class TableWriter : IDisposable
         if (_data.Bytes >= _options.BlockBytes) { FinishDataBlock(); }
     }
 
-    // Writes the rest and syncs the file; its name is durable only after a sync of the directory.
+    // Writes the remaining blocks and the footer, and syncs the file. The file's directory entry is durable only after
+    // the directory is synced.
     public TableInfo Finish(KeyRanges ranges, ValueFiles values)
     {
         // Readers rely on every table having a record. A tombstone for the first key of a deleted range is harmless.
@@ -178,7 +184,7 @@ internal sealed class TableWriter : IDisposable
         AddToIndex(level + 1, lastKey, handle);
     }
 
-    // Only data blocks are compressed, because the others are small and read often.
+    // Only data blocks are compressed, because the other blocks are small and are read often.
     private BlockHandle WriteBlock(ReadOnlySpan<byte> block, bool compress = false)
     {
         BlockHandle handle = StoredBlock.Write(_writeBuffer, _number, Bytes, block, _version, compress);

@@ -2,10 +2,11 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Reads values from value files (blob files) for one cursor. Bulk values, such as Kafka batches, follow each other in
-/// one file, so they share one read-ahead buffer. The other ("large") values of neighboring keys lie in many files,
-/// each in key order, so they have a buffer for each file, up to a limit.
+/// one file, so they share one read-ahead buffer. All other separated values are called large. The large values of
+/// neighboring keys lie in many files, and each file is in key order, so the cursor keeps one read-ahead buffer per
+/// file, up to a limit.
 /// </summary>
-/// <param name="fillsCache">False if the values that it reads must not enter the block cache.</param>
+/// <param name="fillsCache">False if the values that the cursor reads must not be added to the block cache.</param>
 internal sealed class CursorValues(bool fillsCache)
 {
     private const int BulkReadAheadBytes = 256 * 1024;
@@ -39,7 +40,7 @@ internal sealed class CursorValues(bool fillsCache)
         return _current!.Span[ValueFormat.PrefixBytes..];
     }
 
-    // Returns the value as it is stored, without decompressing it. It bypasses the cache.
+    // Returns the value as it is stored, without decompressing it. The read bypasses the block cache.
     public ReadOnlySpan<byte> ReadStored(TableFile table, ValuePointer pointer)
     {
         int index = table.ValueFileIndexOf(pointer);
@@ -53,7 +54,8 @@ internal sealed class CursorValues(bool fillsCache)
         return (_largeReaders[index % MaxReaders] ??= new(LargeReadAheadBytes)).Read(file, pointer);
     }
 
-    // Returns the hash that the file stores for the value, for backups, or null if it has none.
+    // Returns the hash that the value file stores for the value, or null if the file has no such hash. Backups use
+    // these hashes.
     public ulong? FindHash(TableFile table, ValuePointer pointer)
     {
         if (!(_hashes ??= []).TryGetValue(pointer.File, out ValueHashes? hashes))

@@ -4,8 +4,8 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// The value files (blob files) that a set of tables points into, and the live bytes of each. A value is live if a
-/// table points to it, and dead otherwise. Immutable.
+/// The value files (blob files) that a set of tables points into, and the live bytes of each file. A value is live if a
+/// table points to it, and dead otherwise. Instances are immutable.
 /// </summary>
 internal sealed class LiveValues
 {
@@ -26,11 +26,11 @@ internal sealed class LiveValues
 
     public IEnumerable<ValueFile> Files => _files.Select(static entry => entry.File);
 
-    // The files that have a dead value.
+    // The files that contain at least one dead value.
     public IEnumerable<(ValueFile File, long Live)> WithGarbage =>
         _files.Where(static entry => DeadBytesOf(entry.File, entry.Live) > 0);
 
-    // The total size of the files, without the hashes of the values at their ends.
+    // The total size of the files, excluding the value hashes that are stored at the end of each file.
     public long Bytes { get; }
 
     public long HashBytes { get; }
@@ -38,7 +38,7 @@ internal sealed class LiveValues
     // The bytes that no table points to.
     public long DeadBytes { get; }
 
-    // Closes all files until their next read. Returns true if any was open.
+    // Closes all files. Each file is reopened by its next read. Returns true if any file was open.
     public bool CloseHandles()
     {
         bool wereOpen = false;
@@ -46,9 +46,10 @@ internal sealed class LiveValues
         return wereOpen;
     }
 
-    // Returns the sorted numbers of the files to garbage collect, and their dead bytes. It returns none unless
-    // 1/divisor of all bytes is dead. It takes files in order of their share of dead bytes, while that share is at
-    // least 1/divisor and the live bytes stay within maxLive. The first file may exceed maxLive.
+    // Returns the sorted numbers of the files to garbage collect, and their dead bytes. Returns no files unless the
+    // dead bytes reach both minDead and 1/divisor of all bytes. Files are picked in descending order of their fraction
+    // of dead bytes, while that fraction is at least 1/divisor and the picked live bytes stay within maxLive. The first
+    // file may exceed maxLive, and if no file is excluded, it may also have a lower fraction.
     public (ImmutableArray<ulong> Files, long Dead) PickSparsest(
         int divisor, long minDead, long maxLive, ImmutableSortedSet<ulong> excluded)
     {
@@ -70,7 +71,7 @@ internal sealed class LiveValues
         return ([.. files.Order()], dead);
     }
 
-    // Returns the files that a successor of this set no longer has.
+    // Returns the files of this set that the given later set no longer contains.
     public IEnumerable<ValueFile> FilesMissingFrom(LiveValues next)
     {
         int at = 0;

@@ -5,13 +5,14 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// An open value file (a blob file), which any thread may read. Each table that points into it holds a reference. A
-/// bulk value, such as a Kafka batch, is neither compressed nor cached. Every other value is called large; it is cached
-/// and may be compressed.
+/// An open value file (a blob file), which any thread may read. Each table that points into the file holds a reference
+/// to it. A bulk value, such as a Kafka batch, is neither compressed nor cached. Every other value in a value file is
+/// called large; a large value is cached and may be compressed.
 /// </summary>
 internal sealed class ValueFile : EngineFile
 {
-    private const int CacheOverheadBytes = 128; // The objects and the slot of a cached value.
+    // The estimated memory of the objects and the cache slot that each cached value needs.
+    private const int CacheOverheadBytes = 128;
 
     private BlockCache? _cache;
     private ulong _cacheFileId;
@@ -32,7 +33,7 @@ internal sealed class ValueFile : EngineFile
 
     public override string Name => ValueFormat.NameOf(Number);
 
-    public override ulong SortKey => (2 * Number) + 1; // After the table with the same number.
+    public override ulong SortKey => (2 * Number) + 1; // Sorts directly after the table with the same number.
 
     public static ValueFile Open(IFileSystem files, string directory, ulong number, long length)
     {
@@ -52,7 +53,8 @@ internal sealed class ValueFile : EngineFile
         }
     }
 
-    // The first table that points into the file calls this, before any reader knows the file.
+    // Assigns the block cache. The first table that points into the file calls this method before any reader can access
+    // the file. Later calls have no effect.
     public void UseCache(BlockCache cache, bool hasReserve)
     {
         if (_cache is null) { (_cache, _cacheFileId) = (cache, cache.NewFileId(hasReserve)); }
@@ -60,8 +62,8 @@ internal sealed class ValueFile : EngineFile
 
     public override void DropCachedBlocks() => _cache?.DropFile(_cacheFileId);
 
-    // FindCached, Load and DecompressAndCache return a block that the caller must release, with the uncompressed value
-    // after ValueFormat.PrefixBytes.
+    // FindCached, Load and DecompressAndCache return a block that the caller must release. The uncompressed value
+    // starts at offset ValueFormat.PrefixBytes in that block.
     public Block? FindCached(
         ValuePointer pointer) => pointer.IsLarge ? _cache!.Find(_cacheFileId, pointer.Offset) : null;
 
@@ -78,7 +80,7 @@ internal sealed class ValueFile : EngineFile
     public Block DecompressAndCache(
         ValuePointer pointer, ReadOnlySpan<byte> stored) => AddToCache(pointer, Decompress(pointer, stored));
 
-    // As DecompressAndCache, but without adding the value to the cache.
+    // Like DecompressAndCache, but does not add the value to the cache.
     public Block Decompress(ValuePointer pointer, ReadOnlySpan<byte> stored)
     {
         Block block = _cache!.PoolFor(_cacheFileId, pointer.Offset).Rent(ValueFormat.PrefixBytes + pointer.LargeLength);
@@ -105,7 +107,7 @@ internal sealed class ValueFile : EngineFile
         try { return ReadOnce(pointer, pool); }
         catch (CorruptFileException)
         {
-            // A bit may have flipped in transit or in the page cache.
+            // A bit may have flipped during the transfer from the disk or in the page cache, so read the value again.
             File.DropPageCache(pointer.Offset, pointer.StoredBytes);
             return ReadOnce(pointer, pool);
         }
@@ -156,7 +158,7 @@ internal sealed class ValueFile : EngineFile
         return null;
     }
 
-    // Returns true if the file has hashes.
+    // Throws if the header is corrupt. Returns true if the file stores value hashes.
     private static bool CheckHeader(IFile file, ulong number)
     {
         Span<byte> header = stackalloc byte[ValueFormat.HeaderBytes];
@@ -175,7 +177,8 @@ internal sealed class ValueFile : EngineFile
     private static string? HeaderDefect(IFile file, ulong number, Span<byte> header) =>
         ValueFormat.CheckHeader(header[..EngineFiles.Read(file, 0, header, "the header")], number);
 
-    // Adds a value to the cache with the lowest priority, because a table's block serves many more keys.
+    // Adds a value to the cache with low priority, because a cached table block serves many more keys than a cached
+    // value.
     private Block AddToCache(ValuePointer pointer, Block block)
     {
         _cache!.Add(_cacheFileId, pointer.Offset, block, isLowPriority: true, CacheOverheadBytes);
@@ -216,8 +219,8 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
 
     public bool IsAtEnd => Offset >= length;
 
-    // Advances past one value and returns its defect, or null. An impossible length ends the scan, because the next
-    // value cannot be located.
+    // Advances past one value and returns a description of its defect, or null if the value is valid. An out-of-range
+    // length field ends the scan, because the next value cannot be located.
     public string? Next()
     {
         string? defect = VerifyCurrent(out int bytes);
@@ -232,7 +235,8 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
         return defect;
     }
 
-    // Sets bytes to the value's stored size according to its prefix, or to 0 if that is impossible.
+    // Sets bytes to the value's stored size according to its prefix, or to 0 if the prefix is truncated or its length
+    // field is out of range.
     private string? VerifyCurrent(out int bytes)
     {
         bytes = 0;
@@ -244,7 +248,7 @@ internal sealed class ValueScan(IFile file, ulong number, long length, long offs
         return ValueFormat.CheckValue(Load(bytes), number, Offset);
     }
 
-    // Returns the bytes at Offset, or none if the file is too short.
+    // Returns the bytes at Offset, or an empty span if the file is too short.
     private ReadOnlySpan<byte> Load(int bytes)
     {
         if (Offset < _bufferOffset || Offset + bytes > _bufferOffset + _bufferLength)

@@ -3,8 +3,9 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// The open value files (blob files) by number, while tables are being written or opened. Tables that point into the
-/// same file share one object. This collection holds a reference to each file until it is disposed.
+/// A temporary collection of open value files (blob files), indexed by file number, which is used while tables are
+/// being written or opened. Tables that point into the same file share one <see cref="ValueFile"/>. The collection
+/// holds a reference to each file until the collection is disposed.
 /// </summary>
 internal sealed class ValueFiles(IFileSystem files, string directory) : IDisposable
 {

@@ -7,9 +7,9 @@ namespace Quorate.Storage.Engine;
 /// A pointer from a table to a value in a value file (a blob file). Such a value is either bulk
 /// (<see cref="EngineKeys.IsBulk"/>) or large (<see cref="EngineKeys.HeadLength"/>).
 /// </summary>
-/// <param name="File">Number of the value file.</param>
+/// <param name="File">The number of the value file.</param>
 /// <param name="Offset">The offset of the value's prefix (length and checksum).</param>
-/// <param name="Length">Bytes of the value as it is stored; 0 if there is none.</param>
+/// <param name="Length">The stored size of the value in bytes; 0 if the pointer refers to no value.</param>
 /// <param name="LargeLength">The uncompressed length of a large value; 0 for a bulk value.</param>
 internal readonly record struct ValuePointer(ulong File, long Offset, int Length, int LargeLength = 0)
 {
@@ -23,7 +23,7 @@ internal readonly record struct ValuePointer(ulong File, long Offset, int Length
 
     public int ValueLength => IsLarge ? LargeLength : Length;
 
-    // Bytes in the file, with the length and the checksum.
+    // The size in the file, including the length and checksum prefix.
     public int StoredBytes => checked(ValueFormat.PrefixBytes + Length);
 
     public void Write(ByteWriter writer, ReadOnlySpan<byte> head)
@@ -51,10 +51,10 @@ internal readonly record struct ValuePointer(ulong File, long Offset, int Length
     }
 }
 
-/// <summary>A table's use of one value file.</summary>
+/// <summary>A table's references to one value file.</summary>
 /// <param name="File">The file's number.</param>
 /// <param name="Length">The file's size.</param>
-/// <param name="Values">How many of its values the table points to.</param>
+/// <param name="Values">The number of the file's values that the table points to.</param>
 /// <param name="Bytes">The stored size of those values, including their prefixes.</param>
 internal readonly record struct ValueFileUsage(ulong File, long Length, long Values, long Bytes)
 {
@@ -86,13 +86,13 @@ internal readonly record struct ValueFileUsage(ulong File, long Length, long Val
 /// <remarks>
 /// Header: magic u64 | version u32 | number u64 | crc u32.
 /// Value: length u32 | crc32c u32 of (number u64, offset u64, length u32, bytes) | bytes.
-/// Each value has its length, so a file can be read without the tables that point into it.
+/// Each value is preceded by its length, so a file can be read without the tables that point into it.
 /// </remarks>
 internal static class ValueFormat
 {
     public const ulong Magic = 0x314C41564D4C5251; // "QRLMVAL1"
     public const uint Version = 1;
-    public const uint HashesVersion = 2; // The hashes of the values follow them.
+    public const uint HashesVersion = 2; // Adds the hashes of the values, which are stored after the last value.
     public const int HeaderBytes = 24;
     public const int PrefixBytes = 8; // The length and the checksum before each value.
     public const string Extension = ".val";
@@ -139,7 +139,8 @@ internal static class ValueFormat
         writer.U32(Checksum(number, offset, value));
     }
 
-    // Returns the defect of a stored value, worded to follow "the value", or null if it is valid.
+    // Returns null if the stored value is valid, or else its defect as a phrase that completes a message beginning with
+    // "the value".
     public static string? CheckValue(ReadOnlySpan<byte> stored, ulong number, long offset)
     {
         if (stored.Length < PrefixBytes) { return "is cut short"; }

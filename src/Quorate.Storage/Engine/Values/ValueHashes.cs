@@ -5,9 +5,9 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Reads the hashes at the end of one value file (a blob file), for one cursor. Backups compare these hashes instead of
-/// reading unchanged values. The hashes are not stored in the tables, because compactions rewrite those far more often.
-/// They are stored in checksummed pages of entries (value offset u32, hash u64), sorted by offset. A trailer has the
-/// offset of the first page.
+/// reading unchanged values. The hashes are not stored in the tables, because compactions rewrite tables far more often
+/// than value files. The hashes are stored in checksummed pages of entries (value offset u32, hash u64), sorted by
+/// offset. A trailer holds the offset of the first page.
 /// </summary>
 internal sealed class ValueHashes(ValueFile file)
 {
@@ -38,8 +38,9 @@ internal sealed class ValueHashes(ValueFile file)
         return null;
     }
 
-    // Returns null if the file has no hash of that value. The search tries the loaded page (or an interpolated guess),
-    // then its neighbor, and then bisects.
+    // Returns the hash of the value at the offset, or null if the file has no hash for that value. The search first
+    // tries the loaded page (or, if no page is loaded, a page chosen by interpolation), then the adjacent page, and
+    // then continues as a binary search.
     public ulong? Find(long offset)
     {
         long bytes = Math.Max(0, file.Length - TrailerBytes - file.ValuesEnd);

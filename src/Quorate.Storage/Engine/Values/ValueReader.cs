@@ -5,10 +5,11 @@ namespace Quorate.Storage.Engine;
 /// <summary>
 /// Reads values from value files (blob files) for one cursor, and reads ahead when the accesses are sequential.
 /// </summary>
-/// <param name="maxBytes">The limit of one read, unless a value is larger.</param>
+/// <param name="maxBytes">The maximum size of one read, unless a single value is larger.</param>
 internal sealed class ValueReader(int maxBytes)
 {
-    private const int MaxGapBytes = 8 * 1024; // The largest gap between sequential reads of large values.
+    // Reads of large values count as sequential if the gap between them is at most this size.
+    private const int MaxGapBytes = 8 * 1024;
 
     private ValueFile? _file;
     private Block? _buffer; // Holds _count bytes of the file, starting at _offset.
@@ -17,7 +18,7 @@ internal sealed class ValueReader(int maxBytes)
     private ValuePointer _last;
     private int _sequentialBytes; // The bytes read sequentially so far, including the last value.
 
-    // Valid until the next call.
+    // The result is valid until the next call.
     public ReadOnlySpan<byte> Read(ValueFile file, ValuePointer pointer)
     {
         if (pointer != _last) { LoadValue(file, pointer); }
@@ -37,8 +38,9 @@ internal sealed class ValueReader(int maxBytes)
         bool isSequential = file == _file && gap >= 0 && gap <= (pointer.IsLarge ? MaxGapBytes : 0);
         if (file != _file || pointer.Offset < _offset || pointer.Offset + bytes > _offset + _count)
         {
-            // Sequential access doubles the read-ahead. After a jump, expect a sequence as long as the previous one,
-            // because each value file holds a similar amount of a given stream, such as a Kafka partition.
+            // Sequential access doubles the read-ahead. After a non-sequential access, the next sequential run is
+            // assumed to be as long as the previous run, because each value file holds a similar amount of a given
+            // stream, such as a Kafka partition.
             int readAhead = Math.Min(isSequential ? 2 * _sequentialBytes : _sequentialBytes, maxBytes);
             FillBuffer(file, pointer.Offset, Math.Max(bytes, readAhead));
         }
@@ -48,7 +50,7 @@ internal sealed class ValueReader(int maxBytes)
             && ValueFormat.CheckValue(_buffer!.Span.Slice((int)(pointer.Offset - _offset), bytes), file.Number, pointer.Offset) is null;
         if (!isBuffered)
         {
-            Block single = file.Read(pointer); // Reports the defect, unless it was transient.
+            Block single = file.Read(pointer); // Throws if the defect is persistent, and succeeds if it was transient.
             _buffer?.Release();
             (_buffer, _offset, _count) = (single, pointer.Offset, bytes);
         }
@@ -71,7 +73,8 @@ internal sealed class ValueReader(int maxBytes)
         try { _count = file.ReadUnverified(offset, _buffer.Span[..limit]); }
         catch (IOException e) when (e is DiskException or CorruptFileException)
         {
-            // The bad part may lie beyond the requested value, which LoadValue then reads alone.
+            // The unreadable part may lie beyond the requested value, so LoadValue falls back to reading only that
+            // value.
         }
     }
 }

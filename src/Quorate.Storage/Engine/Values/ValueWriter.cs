@@ -9,8 +9,11 @@ namespace Quorate.Storage.Engine;
 /// </summary>
 internal sealed class ValueWriter : IDisposable
 {
-    private const int BufferBytes = 256 * 1024; // Bytes handed to the file system at a time.
-    private const int MinDirectBytes = 128 * 1024; // Copying a smaller value is cheaper than two system calls.
+    // The number of bytes that are buffered before each write to the file system.
+    private const int BufferBytes = 256 * 1024;
+
+    // Values of at least this size bypass the buffer. Copying a smaller value is cheaper than two system calls.
+    private const int MinDirectBytes = 128 * 1024;
 
     private readonly IFile _file;
     private readonly ByteWriter _pending = new(BufferBytes + (BufferBytes / 4));
@@ -31,8 +34,9 @@ internal sealed class ValueWriter : IDisposable
 
     public long Bytes => _written + _pending.Length;
 
-    // Adds a value, compressed if that saves an eighth. After repeated failures, the backoff skips some attempts. The
-    // file does not record the compression: the caller must set the pointer's LargeLength to the original length.
+    // Adds a value, and compresses it if that saves more than an eighth of its size. After repeated attempts that saved
+    // too little, CompressionBackoff skips some attempts. The file does not record whether a value is compressed, so
+    // the caller must set the pointer's LargeLength to the original length.
     public ValuePointer AddCompressed(ReadOnlySpan<byte> value)
     {
         if (!_backoff.ShouldTry()) { return Add(value); }
@@ -42,7 +46,7 @@ internal sealed class ValueWriter : IDisposable
         return length > 0 ? Add(_compressed.Written[..length], RowHash.OfValue(value)) : Add(value);
     }
 
-    // Adds the bytes as they are. If they are compressed, the caller passes the hash of the uncompressed value.
+    // Adds the bytes unchanged. If the bytes are compressed, the caller must pass the hash of the uncompressed value.
     public ValuePointer Add(ReadOnlySpan<byte> value, ulong? hash = null)
     {
         if (_hashes is not null && Bytes <= uint.MaxValue)
@@ -72,7 +76,8 @@ internal sealed class ValueWriter : IDisposable
         return new(Number, offset, value.Length);
     }
 
-    // Writes the rest, syncs the file and returns its length. Its name is durable only after a directory sync.
+    // Writes the hashes and any buffered bytes, syncs the file and returns its length. The file's directory entry is
+    // durable only after the directory is synced.
     public long Finish()
     {
         if (_hashes is not null) { AppendHashes(_hashes); }
