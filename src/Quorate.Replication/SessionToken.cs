@@ -4,21 +4,25 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The position that a session has seen in each shard. Its next read, on any node, sees at least that. Immutable.
+/// The position that a session has seen in each shard. The session's next read, on any node, sees at least that
+/// position. A token is immutable.
 /// </summary>
 /// <param name="seen">One position for each of at most <see cref="MaxShards"/> shards.</param>
 /// <param name="isComplete">False if the session has also seen other shards.</param>
 public sealed class SessionToken(ImmutableArray<(ShardId Shard, ulong Position)> seen, bool isComplete)
 {
     /// <summary>
-    /// The maximum number of shards in a token. Beyond it, the oldest is dropped, and the token becomes incomplete.
+    /// The maximum number of shards in a token. Beyond this limit, the shard that was added first is dropped, and the
+    /// token becomes incomplete.
     /// </summary>
     public const int MaxShards = 64;
 
     /// <summary>The token of a session that has seen nothing.</summary>
     public static readonly SessionToken Empty = new([], isComplete: true);
 
-    /// <summary>The positions: a revision for the shard of an etcd keyspace, and a log index for any other.</summary>
+    /// <summary>
+    /// The positions: a revision for the shard of an etcd keyspace, and a log index for any other shard.
+    /// </summary>
     public ImmutableArray<(ShardId Shard, ulong Position)> Seen { get; } = seen;
 
     /// <summary>False if the session has seen shards that the token does not name.</summary>
@@ -40,7 +44,7 @@ public sealed class SessionToken(ImmutableArray<(ShardId Shard, ulong Position)>
     /// <param name="shard">The shard.</param>
     /// <param name="keyspaces">The keyspaces that this node knows.</param>
     /// <param name="minimum">The minimum position.</param>
-    /// <returns>False if no position of the view can prove that it has what the session has seen.</returns>
+    /// <returns>False if no position can prove that a view has everything that the session has seen.</returns>
     internal bool TryGetPosition(ShardId shard, KeyspaceList keyspaces, out ulong minimum)
     {
         minimum = 0;
@@ -56,7 +60,7 @@ public sealed class SessionToken(ImmutableArray<(ShardId Shard, ulong Position)>
     }
 
     /// <summary>
-    /// True if the token names a shard that this node does not know yet. The data may have moved there.
+    /// True if the token names a shard that this node does not know yet. The data may have moved to that shard.
     /// </summary>
     internal bool IsAheadOf(KeyspaceList keyspaces)
     {

@@ -5,18 +5,19 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The desired state of the cluster's shards, as far as this node has applied it. A group's own log defines its current
-/// membership, and its leader moves that towards this map. The map is immutable, so any thread may read it.
+/// membership, and the group's leader changes that membership to match this map. The map is immutable, so any thread
+/// may read it.
 /// </summary>
 /// <param name="MapShard">
 /// The shard whose Raft group stores the map: the cluster group, or the first shard before that group exists.
 /// </param>
 /// <param name="Keyspaces">All keyspaces except <c>default</c>.</param>
 /// <param name="Placements">
-/// The desired replicas. While it is null, every member has a replica of each shard, with the id that it has in the
-/// map shard's group.
+/// The desired replicas. While it is null, every member has a replica of each shard, with the replica id that the
+/// member has in the map shard's group.
 /// </param>
 /// <param name="Members">The members of the cluster.</param>
-/// <param name="AsOf">The index in the map shard's log as of which the map holds.</param>
+/// <param name="AsOf">The applied index of the map shard at which the map was read.</param>
 public sealed record ShardMap(ShardId MapShard, KeyspaceList Keyspaces, PlacementTable? Placements, ImmutableArray<Placement> Members, LogIndex AsOf)
 {
     /// <summary>The map of a node that has applied nothing.</summary>
@@ -29,12 +30,12 @@ public sealed record ShardMap(ShardId MapShard, KeyspaceList Keyspaces, Placemen
         : shard == ShardId.First || shard == ShardId.Cluster || Keyspaces.Find(shard) is not null ? Members : default;
 
     /// <summary>
-    /// True if only the map decides which replicas the shard has. A peer's message then never creates one.
+    /// True if only the map decides which replicas the shard has. A peer's message then never creates a replica.
     /// </summary>
     public bool ControlsPlacementOf(ShardId shard) => Placements is not null && (shard == ShardId.First || Keyspaces.Find(shard) is not null);
 
     /// <summary>
-    /// The id of the replica that a node must create on its own; none if it should not hold the shard.
+    /// The id of the replica that a node must create on its own; none if the node should not hold the shard.
     /// </summary>
     public ReplicaId ReplicaToCreateOn(NodeId node, ShardId shard)
     {
@@ -42,13 +43,14 @@ public sealed record ShardMap(ShardId MapShard, KeyspaceList Keyspaces, Placemen
         if (Placements is null) { return initialVoter; }
         ShardPlacements? placements = Placements.Find(shard);
 
-        // An initial voter counts from the start, even if it is due to leave before its node learns of it. The group
-        // may need its vote to remove it.
+        // An initial voter is a member of the group from the start. Its node must create it even if the map already
+        // marks it as leaving, because the group may need that replica's vote to remove the replica.
         return placements?.DesiredOn(node)?.Replica ?? (placements?.DesiredRoleOf(initialVoter) is not null && IsMember(node) ? initialVoter : ReplicaId.None);
     }
 
     /// <summary>
-    /// The nodes that hold the shard, as last reported to the map. Voters come first, and among them those that stay.
+    /// The nodes that hold the shard, as last reported to the map. Voters come first. Within each role, the replicas
+    /// that stay come before the replicas that are leaving.
     /// </summary>
     /// <param name="shard">The shard.</param>
     /// <param name="withStandbys">True to include the non-voting replicas of standby members.</param>
@@ -74,8 +76,8 @@ public sealed record ShardMap(ShardId MapShard, KeyspaceList Keyspaces, Placemen
     public bool IsStandby(NodeId node) => Placements?.IsStandby(node) == true;
 
     /// <summary>
-    /// True if the node should have a replica of the shard. <see cref="NodesHosting"/> may not list it until the
-    /// replica has caught up and the leader has reported that.
+    /// True if the node should have a replica of the shard. <see cref="NodesHosting"/> may not list the node until the
+    /// replica has caught up and the leader has reported the new membership.
     /// </summary>
     public bool ShouldHost(NodeId node, ShardId shard) => DesiredReplicasOf(shard) is { IsDefault: false } desired && desired.Any(placement => placement.Node == node && placement.Role != ReplicaRole.None);
 
@@ -92,15 +94,15 @@ public sealed record ShardMap(ShardId MapShard, KeyspaceList Keyspaces, Placemen
         // A member that was removed without a drain may have the last copy of a file.
         if (Keyspaces.RoleOf(shard).StoresFiles && !IsMember(node)) { return false; }
 
-        // A member would create a listed replica again. A node that has left the cluster creates nothing, and gets no
-        // more updates of the map.
+        // A member would recreate a replica that the map still lists. A node that has left the cluster creates nothing,
+        // and gets no more updates of the map.
         if (Placements!.Find(shard)?.DesiredRoleOf(replica) is { } part) { return part == ReplicaRole.None && hasLeft && !IsMember(node); }
 
         // A node that left the cluster just before the placement table was created was never listed. Its groups may
-        // need its vote to remove it.
+        // need that node's vote to remove its replica.
         if (!hasLeft && !IsMember(node)) { return false; }
 
-        // A newer map may list an id that this one has not assigned yet. Older builds gave a replica its node's id.
+        // A newer map may list an id that this map has not assigned yet. Older builds gave a replica its node's id.
         return replica < Placements.Next || replica.Value == node.Value;
     }
 

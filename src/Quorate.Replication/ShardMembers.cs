@@ -5,7 +5,7 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>A member of a shard's group.</summary>
-/// <param name="Node">The node that holds its replica.</param>
+/// <param name="Node">The node that holds the member's replica.</param>
 /// <param name="IsLearner">
 /// True for a learner. A full member without a vote in the cluster group is not reported as a learner; see Members.md.
 /// </param>

@@ -4,10 +4,10 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Computes one <see cref="RecoveryPlan"/> from the reports of the members that survive a quorum loss. The metadata
-/// shard stores the member list and the placement map: it is the cluster group, or the first shard until the records
-/// have moved there. A takeover is a recovery in which only standby members (non-voters for disaster recovery) survive.
-/// Recovery.md explains the steps.
+/// Computes one <see cref="RecoveryPlan"/> from the reports of the members that survive a quorum loss. The map shard
+/// stores the member list and the placement map. It is the cluster group, or the first shard until those records have
+/// moved to the cluster group. A takeover is a recovery in which only standby members (non-voters for disaster
+/// recovery) survive. Recovery.md explains the steps.
 /// </summary>
 internal sealed class RecoveryPlanner
 {
@@ -69,7 +69,7 @@ internal sealed class RecoveryPlanner
         foreach (ShardId shard in reports.SelectMany(RebuildableOn)) { _shards[shard].IsBeingCreated = true; }
 
         // A site is one of several full copies of a keyspace's data. A lost site must not start empty under its old id.
-        // The keyspace continues on the other sites, and SiteRebuilds replaces the lost one.
+        // The keyspace continues on the other sites, and SiteRebuilds replaces the lost site.
         _lostSites =
         [
             .. _shards.Values.Where(static one => one.Mapped.IsRedundant).GroupBy(static site => site.Mapped.Keyspace)
@@ -79,7 +79,8 @@ internal sealed class RecoveryPlanner
         ];
         foreach (SurvivingShard site in _lostSites) { _shards.Remove(site.Shard); }
 
-        // True for a replica that the map has dropped. Its member will delete it as soon as it applies this map.
+        // True for a replica that the map has dropped. The member that holds the replica deletes it as soon as that
+        // member applies this map.
         bool IsDropped(MappedShard shard, RecoveryReplica replica) =>
             !shard.Desired.IsEmpty && shard.Desired.All(desired => desired.Replica != replica.Id) &&
             (replica.Id < newest.NextReplica || replica.Id.Value == replica.Place.Node.Value);
@@ -115,8 +116,8 @@ internal sealed class RecoveryPlanner
         declaredLost.UnionWith(_request?.DeclaredLost ?? []);
         IEnumerable<NodeId> reachable = _reports.SelectMany(static report => report.ReachablePeers).Concat(_survivors);
 
-        // The first plan is also refused if a survivor reaches any member that sent no report. Later plans are not,
-        // because replacement members may be joining by then.
+        // The first plan is also refused if a survivor reaches any member that sent no report. Later plans are not
+        // refused for that reason, because replacement members may be joining by then.
         IEnumerable<NodeId> leftOut = _request is null && !isInterrupted ? reachable.Except(_survivors) : [];
         ImmutableArray<NodeId> alive = [.. declaredLost.Intersect(reachable).Union(leftOut).Except(recorded)];
         plan = plan with { DeclaredLost = [.. declaredLost], StillReachable = alive };
@@ -129,8 +130,8 @@ internal sealed class RecoveryPlanner
     }
 
     // Checks that a takeover keeps transactions atomic. The check runs before the lost members are fenced. It runs
-    // again before the first member drops its unapplied entries (seals), once no replica can apply more. It is skipped
-    // in between, because members may be replaying their logs.
+    // again once no replica can apply more entries, before the first member seals its replicas (drops their unapplied
+    // entries). The check is skipped between those two points, because members may be replaying their logs.
     private RecoveryPlan CheckAtomicity(RecoveryPlan plan, TakeoverRules region, SortedSet<NodeId> recorded)
     {
         NodeId[] added = [.. plan.DeclaredLost.Intersect(_members).Except(recorded)];
@@ -154,8 +155,8 @@ internal sealed class RecoveryPlanner
 
     private static string NamesOf(IEnumerable<NodeId> members) => string.Join(", ", members);
 
-    // True if the lost members have been removed, which is the last step. New members may join from then on, and
-    // must not count as lost because they do not answer yet.
+    // True if the lost members have been removed, which is the last step. New members may join from then on, and must
+    // not count as lost just because they do not respond yet.
     private bool AreConfirmedRemoved() => _request is { DeclaredLost.IsEmpty: false } && _mapShard.Live.Any(replica =>
         replica.Place.Node == Leader && !replica.Places.Any(place => _request.DeclaredLost.Contains(place.Node)));
 
@@ -165,8 +166,8 @@ internal sealed class RecoveryPlanner
         replica.Shard == ShardId.Cluster && replica.Place.Node == member;
 
     // True if a survivor has yet to create its initial replica. That replica will start with the group's initial
-    // membership. If the group were forced without it, it could form a quorum of that membership with other late
-    // replicas.
+    // membership. If a new membership were forced without that replica, the replica could form a quorum of the initial
+    // membership with other replicas that are created late.
     private bool IsBeingCreated(
         SurvivingShard shard) => shard.Mapped.InitialVoters.Any(voter => AwaitsCreation(shard, voter));
 
@@ -181,7 +182,8 @@ internal sealed class RecoveryPlanner
         shard.Live.Any(replica => replica.Place.Node == member) ||
         shard.Mapped.InitialVoters.Any(voter => voter.Node == member && AwaitsCreation(shard, voter));
 
-    // The child shards of splits for which no survivor has data, but whose rows this member still has in the parent.
+    // The child shards of splits for which no survivor has data, but whose rows the reporting member still has in its
+    // replica of the parent.
     private IEnumerable<ShardId> RebuildableOn(RecoveryReport report) =>
         report.Rebuildable.Where(shard => _isTakeover && _shards.GetValueOrDefault(shard) is { MostUpToDate: null });
 
@@ -267,8 +269,8 @@ internal sealed class RecoveryPlanner
                 WaitingFor = "the given-up members are removed" };
     }
 
-    // The map shard is recovered first. The plan for the other shards depends on the map, which is final only once
-    // that shard has applied its whole log. Returns what the recovery waits for, or null.
+    // The map shard is recovered first. The plan for the other shards depends on the map, which is final only once the
+    // map shard has applied its whole log. Returns what the recovery waits for, or null.
     private string? RecoverMapShard()
     {
         SurvivingShard? cluster = _shards.GetValueOrDefault(ShardId.Cluster);
@@ -293,7 +295,7 @@ internal sealed class RecoveryPlanner
         return remaining == 0 ? null : remaining == 1 ? "1 shard gets a quorum" : $"{remaining} shards get a quorum";
     }
 
-    // Returns true if the shard has a quorum. Otherwise it orders the next step, if there is one.
+    // Returns true if the shard has a quorum. Otherwise it orders the next step, if a step is possible now.
     private bool EnsureQuorum(SurvivingShard shard)
     {
         if (shard.IsBeingCreated || shard.IsForcing || shard.MostUpToDate is null) { return false; }
@@ -312,8 +314,8 @@ internal sealed class RecoveryPlanner
         _elections.Add((places[0].Node, new(shard.Shard, shard.NextTerm, places, voters)));
     }
 
-    // The map and the shard may each have lost entries that the other one reflects. Returns true if they agree.
-    // Otherwise it orders a correction of the map.
+    // The map and the shard may each have lost entries whose effects the other still has. Returns true if the map and
+    // the shard agree. Otherwise this method orders a correction of the map.
     private bool ReconcileMap(SurvivingShard shard)
     {
         ImmutableArray<Placement> desired = shard.Mapped.Desired;
@@ -326,8 +328,8 @@ internal sealed class RecoveryPlanner
             desired.Count(other => other.Node == replica.Node) == 1);
         if (!shard.HasQuorum || !hasDestination)
         {
-            // A volume keeps files outside its log. A learner that was leaving it may have the last copies of some,
-            // even ones that the most up-to-date log does not record.
+            // A volume keeps files outside its log. A learner that was leaving the volume may have the last copies of
+            // some files, even of files that the most up-to-date log does not record.
             IEnumerable<ReplicaLocation> holders = shard.Mapped.KeepsFiles
                 ? shard.FinalMembers.Select(static replica => replica.Place)
                 : [];
@@ -353,14 +355,15 @@ internal sealed class RecoveryPlanner
             shard.All.Any(replica => replica.Id == desired.Replica && replica.Is(ReplicaStates.Removed)))
         .Select(static desired => desired with { Role = ReplicaRole.None });
 
-    // Chooses a member that has an empty replica, or else one that has none and can get one from the map.
+    // Chooses a member that has an empty replica, or else a member that has no replica and to which the map can assign
+    // a replica.
     private NodeId EmptyHostOf(SurvivingShard shard) =>
         shard.Live.FirstOrDefault(static replica => !replica.Is(ReplicaStates.Wiped))?.Place.Node ??
         _survivors.FirstOrDefault(survivor => _members.Contains(survivor) && !shard.Mapped.Desired.IsEmpty &&
             shard.All.All(replica => replica.Place.Node != survivor));
 
-    // Orders the next step of starting a lost shard empty. It always returns false: once the shard has a log, it is
-    // recovered like any other.
+    // Orders the next step of starting a lost shard empty. This method always returns false: once the shard has a log,
+    // it is recovered like any other shard.
     private bool StartEmpty(SurvivingShard shard)
     {
         if (shard.IsForcing) { return false; }

@@ -10,34 +10,39 @@ namespace Quorate.Replication;
 /// <param name="Member">The member.</param>
 public sealed record RecoveryReport(NodeId Member)
 {
-    /// <summary>The peers from which it has recently received messages.</summary>
+    /// <summary>The peers from which the member has recently received messages.</summary>
     internal ImmutableArray<NodeId> ReachablePeers { get; init; } = [];
 
-    /// <summary>The members that it has recorded as permanently lost.</summary>
+    /// <summary>The members that this member has recorded as permanently lost.</summary>
     internal ImmutableArray<NodeId> DeclaredLost { get; init; } = [];
 
     /// <summary>The shard that stores the member list and the placement map, as far as this member knows.</summary>
     internal ShardId MapShard { get; init; }
 
-    /// <summary>The applied index of that shard, at which <see cref="Map"/> was read.</summary>
+    /// <summary>The applied index of <see cref="MapShard"/> at which <see cref="Map"/> was read.</summary>
     internal LogIndex MapApplied { get; init; }
 
     /// <summary>The next replica id of the placement map; none if there is no placement map yet.</summary>
     internal ReplicaId NextReplica { get; init; }
 
-    /// <summary>The initial voters of the cluster group; empty if it knows of no such group.</summary>
+    /// <summary>The initial voters of the cluster group; empty if the member knows of no cluster group.</summary>
     internal ImmutableArray<ReplicaLocation> ClusterGroupVoters { get; init; } = [];
 
-    /// <summary>All shards that its map lists, without the cluster group.</summary>
+    /// <summary>All shards that the member's map lists, except the cluster group.</summary>
     internal ImmutableArray<MappedShard> Map { get; init; } = [];
 
-    /// <summary>Its replicas.</summary>
+    /// <summary>The member's replicas.</summary>
     internal ImmutableArray<RecoveryReplica> Replicas { get; init; } = [];
 
-    /// <summary>Its state as a member of the standby region, the non-voting replicas for disaster recovery.</summary>
+    /// <summary>
+    /// The member's state in the standby region, which holds non-voting replicas for disaster recovery.
+    /// </summary>
     internal StandbyState Standby { get; init; }
 
-    /// <summary>Null unless it is a standby member, and its region distributes shards among its members.</summary>
+    /// <summary>
+    /// The member's view of the standby region. Null unless the member is a standby member, and its region distributes
+    /// shards among its members.
+    /// </summary>
     internal RegionReport? Region { get; init; }
 
     /// <summary>True for a standby member whose applied state keeps transactions atomic in a takeover.</summary>
@@ -52,7 +57,7 @@ public sealed record RecoveryReport(NodeId Member)
     /// <summary>Encodes the report for the planner.</summary>
     public byte[] Encode() => RecoveryCodec.Encode(this);
 
-    /// <summary>Returns a copy of the report with further reachable peers.</summary>
+    /// <summary>Returns a copy of the report with additional reachable peers.</summary>
     public RecoveryReport WithReachablePeers(
         IEnumerable<NodeId> peers) => this with { ReachablePeers = [.. ReachablePeers.Union(peers).Order()] };
 
@@ -82,13 +87,13 @@ public sealed record RecoveryReport(NodeId Member)
 
 /// <summary>What a member's map says about a shard.</summary>
 /// <param name="Shard">The shard.</param>
-/// <param name="Keyspace">The name of its keyspace; empty for the cluster group.</param>
+/// <param name="Keyspace">The name of the shard's keyspace; empty for the cluster group.</param>
 internal sealed record MappedShard(ShardId Shard, string Keyspace)
 {
-    /// <summary>The initial voters of its Raft group.</summary>
+    /// <summary>The initial voters of the shard's Raft group.</summary>
     public ImmutableArray<ReplicaLocation> InitialVoters { get; init; } = [];
 
-    /// <summary>The shard that it was split from; 0 if there is none.</summary>
+    /// <summary>The shard from which this shard was split; 0 if no split created this shard.</summary>
     public ShardId Parent { get; init; }
 
     /// <summary>
@@ -97,7 +102,7 @@ internal sealed record MappedShard(ShardId Shard, string Keyspace)
     /// </summary>
     public bool DependsOnSplit { get; init; }
 
-    /// <summary>True if its replicas keep files that its log cannot restore.</summary>
+    /// <summary>True if the shard's replicas keep files that its log cannot restore.</summary>
     public bool KeepsFiles { get; init; }
 
     /// <summary>See <see cref="ShardRole.IsRedundant"/>.</summary>
@@ -140,16 +145,18 @@ internal enum ReplicaStates : byte
 {
     None = 0,
 
-    /// <summary>It has applied its removal from the group.</summary>
+    /// <summary>The replica has applied its removal from the group.</summary>
     Removed = 1,
 
-    /// <summary>Its state is damaged. It keeps its log and its vote, but applies nothing.</summary>
+    /// <summary>The replica's state is corrupt. The replica keeps its log and its vote, but applies nothing.</summary>
     Halted = 2,
 
-    /// <summary>Its damaged files were set aside, and it waits for a snapshot.</summary>
+    /// <summary>The replica's corrupt files were quarantined, and the replica waits for a snapshot.</summary>
     Wiped = 4,
 
-    /// <summary>It is the leader, has applied the log of earlier terms, and can change the membership.</summary>
+    /// <summary>
+    /// The replica is the leader, has applied the entries of earlier terms, and can change the membership.
+    /// </summary>
     Leading = 8,
 
     /// <summary>See <see cref="RaftCore.AwaitsVoteFloor"/>.</summary>
@@ -159,7 +166,8 @@ internal enum ReplicaStates : byte
     Forcing = 32,
 
     /// <summary>
-    /// Its log has a forced membership change, and it has not yet applied an entry after that change.
+    /// The replica's log has a forced membership change, and the replica has not yet applied an entry after that
+    /// change.
     /// </summary>
     Settling = 64,
 
@@ -171,7 +179,7 @@ internal enum ReplicaStates : byte
 internal sealed record RecoveryReplica(
     ShardId Shard, ReplicaLocation Place, Term Term, LogPosition Last, LogIndex Commit)
 {
-    /// <summary>It votes for no candidate whose log ends before this entry.</summary>
+    /// <summary>The replica's vote floor: it votes for no candidate whose log ends before this entry.</summary>
     public LogPosition Promised { get; init; }
 
     /// <summary>
@@ -179,12 +187,12 @@ internal sealed record RecoveryReplica(
     /// </summary>
     public ImmutableArray<Membership> Memberships { get; init; } = [Membership.Empty];
 
-    /// <summary>The node of each replica in those memberships.</summary>
+    /// <summary>The node of each replica in <see cref="Memberships"/>.</summary>
     public ImmutableArray<ReplicaLocation> Places { get; init; } = [];
 
     /// <summary>
-    /// The timestamp of its newest command, or for a standby replica the last time at which it was caught up, if that
-    /// is later.
+    /// The timestamp of the replica's newest command. For a standby replica, it is the last time at which the replica
+    /// was caught up, if that time is later.
     /// </summary>
     public HybridTime LastStamp { get; init; }
 
@@ -195,7 +203,7 @@ internal sealed record RecoveryReplica(
 
     public ReplicaId Id => Place.Replica;
 
-    /// <summary>False while it waits for its first snapshot.</summary>
+    /// <summary>False while the replica waits for its first snapshot.</summary>
     public bool HasLog => Last.Index > LogIndex.Zero || !Memberships[0].Voters.IsEmpty;
 
     public bool Is(ReplicaStates states) => (States & states) != ReplicaStates.None;

@@ -4,7 +4,9 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>A replica's part in a recovery from quorum loss: it reports its state and forces an election.</summary>
+/// <summary>
+/// Reports a replica's state for a recovery from quorum loss, and forces an election when the recovery orders one.
+/// </summary>
 internal sealed class ReplicaRecovery(Replica replica, RaftCore raft)
 {
     // The index of the last forced membership change that was applied since the replica was opened, or zero. Invariant:

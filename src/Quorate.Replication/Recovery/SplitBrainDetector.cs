@@ -5,9 +5,10 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Detects a split brain after a forced recovery. It keeps contacting the members that the recovery declared lost, and
-/// finds out whether this member was itself declared lost. Those members may have removed the survivors, or declared
-/// them lost in a recovery of their own, and would then never contact them. A side is a set of members that continue
-/// the cluster together. The host sends the requests and replies, and runs a round every second.
+/// finds out whether this member was itself declared lost. The lost members may have removed the survivors, or declared
+/// the survivors lost in a recovery of their own, and would then never contact the survivors. A side is a set of
+/// members that continue the cluster together. The server (or the simulator) sends the requests and replies, and runs a
+/// round every second.
 /// </summary>
 /// <remarks>
 /// A member trusts a <see cref="ClusterSide"/> only from an address that it has on record, where TLS authenticates the
@@ -22,7 +23,7 @@ public sealed class SplitBrainDetector(IFileSystem files)
 
     private readonly KnownMembers _known = new(files);
 
-    // For each peer, the number of this side's lost members that its last reply listed.
+    // For each peer, the number of this side's lost members that the peer's last reply listed.
     private readonly Dictionary<NodeId, int> _lostCountByPeer = [];
     private volatile ClusterSide? _side;
 
@@ -46,9 +47,9 @@ public sealed class SplitBrainDetector(IFileSystem files)
     /// <param name="cluster">The cluster.</param>
     /// <param name="self">This member.</param>
     /// <param name="peers">The other members.</param>
-    /// <param name="lost">The members that this one has declared lost.</param>
+    /// <param name="lost">The members that this member has declared lost.</param>
     /// <param name="declaredLostAt">
-    /// Returns the Unix time in milliseconds at which it declared the last of them lost.
+    /// Returns the Unix time in milliseconds at which this member last declared a member lost.
     /// </param>
     public void BeginRound(
         ClusterId cluster, NodeId self, IReadOnlyList<KnownMember> peers, ImmutableSortedSet<NodeId> lost,
@@ -79,8 +80,8 @@ public sealed class SplitBrainDetector(IFileSystem files)
         if (side.YieldsTo(other)) { return (other.Node, [.. side.Members.Except(other.Members)]); }
         if (!side.Members.Contains(other.Node)) { return null; }
 
-        // Members of the same side merge their records, so that all use the earliest times and new members learn the
-        // addresses.
+        // Members of the same side merge their records, so that they all use the earliest times of loss, and so that
+        // new members learn the addresses of the lost members.
         foreach (KnownMember known in other.DeclaredLost.Where(known => side.HasDeclaredLost(known.Id)))
         {
             _known.Merge(known);

@@ -3,9 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Keeps a restarted member from campaigning while a forced recovery may have declared it lost. A survivor sends such a
-/// member nothing but a notice of that, so any other message proves that its sender has not declared this member lost.
-/// See Recovery.md.
+/// Keeps a restarted member from campaigning while a forced recovery may have declared it lost. A survivor sends a lost
+/// member only a notice that it was declared lost, so any other message proves that its sender has not declared this
+/// member lost. See Recovery.md.
 /// </summary>
 internal sealed class StartWait(NodeCore node)
 {
@@ -44,7 +44,9 @@ internal sealed class StartWait(NodeCore node)
         if (IsWaiting) { _awaitedMembers.Remove(member); }
     }
 
-    /// <summary>Ends the wait if possible, or else contacts the silent members again.</summary>
+    /// <summary>
+    /// Ends the wait if possible, or else sends another greeting to the members that have not responded.
+    /// </summary>
     public void Tick()
     {
         if (!IsWaiting) { return; }

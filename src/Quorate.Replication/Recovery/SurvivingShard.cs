@@ -5,16 +5,18 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Evaluates the surviving replicas of one shard for a recovery from quorum loss: whether they form a quorum, which has
-/// the most up-to-date log (the best log), and which will vote afterwards.
+/// Evaluates the surviving replicas of one shard for a recovery from quorum loss: whether they form a quorum, which
+/// replica has the most up-to-date log (the best log), and which replicas will be voters after the recovery.
 /// </summary>
 internal sealed class SurvivingShard
 {
     private readonly RecoveryReplica[] _withLog; // The replicas that have a log, the most up-to-date first.
 
     /// <summary>Evaluates a shard.</summary>
-    /// <param name="mapped">What the newest map says about it.</param>
-    /// <param name="replicas">Its replicas on the survivors, without those that the map has dropped.</param>
+    /// <param name="mapped">What the newest map says about the shard.</param>
+    /// <param name="replicas">
+    /// The shard's replicas on the survivors, except the replicas that the map has dropped.
+    /// </param>
     public SurvivingShard(MappedShard mapped, IEnumerable<RecoveryReplica> replicas)
     {
         Mapped = mapped;
@@ -35,16 +37,18 @@ internal sealed class SurvivingShard
 
     public ShardId Shard => Mapped.Shard;
 
-    /// <summary>Its replicas, including removed ones.</summary>
+    /// <summary>The shard's replicas on the survivors, including removed replicas.</summary>
     public ImmutableArray<RecoveryReplica> All { get; }
 
-    /// <summary>Its replicas that were not removed.</summary>
+    /// <summary>The shard's replicas on the survivors that were not removed.</summary>
     public ImmutableArray<RecoveryReplica> Live { get; }
 
     /// <summary>The replica with the most up-to-date log; null if none has a log.</summary>
     public RecoveryReplica? MostUpToDate { get; }
 
-    /// <summary>True if the survivors are a quorum now, and after every change that the best log holds.</summary>
+    /// <summary>
+    /// True if the survivors are a quorum now, and after every membership change that the best log holds.
+    /// </summary>
     public bool HasQuorum { get; }
 
     /// <summary>
@@ -64,19 +68,24 @@ internal sealed class SurvivingShard
         Live.Where(replica => MostUpToDate?.Memberships[^1].Contains(replica.Id) == true);
 
     /// <summary>
-    /// True while a forced membership change is in progress, or a quorum has yet to persist that it is committed.
+    /// True while a forced membership change is in progress, or a quorum has yet to persist the fact that the change is
+    /// committed.
     /// </summary>
     public bool IsForcing => Live.Any(static replica => replica.Is(ReplicaStates.Forcing)) ||
         (HasQuorum && FinalMembers.Any(static replica => replica.Is(ReplicaStates.Settling)));
 
-    /// <summary>The best replica, and every other one with a log that belongs to the group now or later.</summary>
+    /// <summary>
+    /// The replica with the best log, and every other replica that has a log and belongs to the group, now or later in
+    /// the best log.
+    /// </summary>
     public ImmutableArray<RecoveryReplica> Electorate =>
         [.. _withLog.Where(replica =>
             replica == MostUpToDate || MostUpToDate!.Memberships.Any(membership => membership.Contains(replica.Id)))];
 
     /// <summary>
-    /// The voters after a forced change: the surviving voters, or else the best learner. A takeover by the standby
-    /// region gives all standby members a vote in the cluster group. The map then does the same for the other shards.
+    /// The voters after a forced change: the surviving voters, or the most up-to-date learner if no voter survives. A
+    /// takeover by the standby region gives all standby members a vote in the cluster group. The placement map then
+    /// gives those members a vote in the other shards.
     /// </summary>
     public ImmutableArray<ReplicaLocation> NewVoters
     {
@@ -133,18 +142,19 @@ internal sealed class SurvivingShard
     private static bool CoversPromiseOf(RecoveryReplica log, RecoveryReplica voter) =>
         Rank(log.Last).CompareTo(Rank(voter.Promised)) >= 0;
 
-    // A replica that lost its files votes only for a log that has all that it once acknowledged.
+    // A replica that lost its files votes only for a candidate whose log has every entry that the replica once
+    // acknowledged.
     private bool CanElect(Membership membership) =>
         _withLog.FirstOrDefault(replica => membership.IsVoter(replica.Id)) is { } candidate &&
         IsQuorum(membership, voter => Live.Any(replica => replica.Id == voter && CoversPromiseOf(candidate, replica)));
 
-    // It may be that only a learner knows that the last change is committed. Candidates request no votes from learners,
-    // so the most up-to-date voter must also be able to win in the membership that it knows.
+    // Possibly only a learner knows that the last membership change is committed. Candidates request no votes from
+    // learners, so the most up-to-date voter must also be able to win in the membership that it knows.
     private bool CanCampaign(RecoveryReplica voter) =>
         !voter.Is(ReplicaStates.Interrupted) && voter.Memberships[0].IsVoter(voter.Id)
         && CanElect(voter.Memberships[0]);
 
-    // True if the voter survives, and the best log reaches the last entry that it acknowledged.
+    // True if the voter survives, and the best log reaches the last entry that the voter acknowledged.
     private bool HasAckedEntriesOf(ReplicaId voter) =>
         Live.Any(replica => replica.Id == voter && CoversPromiseOf(MostUpToDate!, replica));
 }

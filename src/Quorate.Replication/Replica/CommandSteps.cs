@@ -25,13 +25,14 @@ internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSt
     public bool IsActive => _fiber is not null;
 
     /// <summary>
-    /// The ticks during which long commands made progress. They do not count against the deadlines of requests, because
-    /// a client expects to wait for a long command, and must not get an unknown outcome.
+    /// The number of ticks during which a long command was in progress and had not stalled. These ticks do not count
+    /// against the deadlines of requests, because a client expects to wait for a long command, and must not get an
+    /// unknown outcome.
     /// </summary>
     public long BusyTicks { get; private set; }
 
     /// <summary>
-    /// True if the next step must wait for a flush or for memory. The next tick or finished job retries it.
+    /// True if the next step must wait for a flush or for memory. The next tick or finished job retries the step.
     /// </summary>
     public bool IsBlocked => IsEngineBehind(replica.Engine) || WaitsForMemory ||
         (WorkPerStep < DefaultWork && _lastStepTick == loop.Now && replica.Buggify("slow-steps"));
@@ -79,7 +80,9 @@ internal sealed class CommandSteps(ShardLoop loop, Replica replica) : ICommandSt
         if (IsActive && (WaitsForMemory || loop.Now - _lastStepTick < MaxStallTicks)) { BusyTicks++; }
     }
 
-    /// <summary>Ends the command. If it is unfinished, the engine must not be published afterwards.</summary>
+    /// <summary>
+    /// Ends the command. If the command is unfinished, the engine's state must not be published to readers afterwards.
+    /// </summary>
     public void End()
     {
         _fiber?.Dispose();

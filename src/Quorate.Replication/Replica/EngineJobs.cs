@@ -4,15 +4,18 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Starts the flushes and compactions of a replica's engine, and retries those that fail with a transient disk error.
+/// Starts the flushes and compactions of a replica's engine, and retries the jobs that fail with a transient disk
+/// error.
 /// </summary>
 internal sealed class EngineJobs(ShardLoop loop, Replica replica)
 {
-    private const int CompactionPauseTimeouts = 60; // In election timeouts.
+    // How long compactions pause after they hit corrupt data, in election timeouts.
+    private const int CompactionPauseTimeouts = 60;
 
     private long _retryTick;
 
-    // Until this tick, a member without peers starts flushes but no compactions, because those would hit corrupt data.
+    // Until this tick, a member without peers starts flushes but no compactions, because compactions would read corrupt
+    // data.
     private long _compactionResumeTick;
 
     /// <summary>True while jobs wait for a later tick.</summary>
@@ -33,8 +36,8 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
         }
         catch (CorruptFileException corruption)
         {
-            // To choose a compaction, the engine reads the data that its filter needs. The exception is handled here,
-            // because in most callers it would stop the node.
+            // To choose a compaction, the engine reads the data that the compaction filter needs. The exception is
+            // handled here, because in most callers it would stop the node.
             Postpone();
             HandleCorruption(corruption);
         }
@@ -50,7 +53,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
         if (!IsPostponed) { _retryTick = loop.Now; }
     }
 
-    /// <summary>Starts the postponed jobs if that is due.</summary>
+    /// <summary>Starts the postponed jobs once their retry tick has arrived.</summary>
     public void Retry()
     {
         if (!IsPostponed || loop.Now < _retryTick) { return; }

@@ -14,22 +14,23 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
     private const int MinSegmentBytes = 4096;
     private const long MinFlushBytes = 1024 * 1024;
 
-    // The closed segments, each with its last index and its size. Invariant: the indexes rise, and all are applied.
+    // The closed segments, each with its last index and its size. Invariant: the indexes increase, and all of those
+    // entries are applied.
     private readonly Queue<(LogIndex Index, long Bytes)> _segments = [];
     private readonly long _flushThresholdBytes = Math.Max(MinFlushBytes, loop.Config.Engine.MemTableBytes / 2L * 3);
     private LogIndex _lastSegmentEnd;
     private long _openSegmentBytes; // The bytes that were applied since the last segment was closed.
     private long _closedSegmentBytes; // Invariant: the sum of the bytes in _segments.
 
-    // The last very large entry. It has many copies in memory, so it must be flushed before the next large command is
-    // proposed.
+    // The index of the last very large entry. Memory holds many copies of such an entry, so the entry must be flushed
+    // before the next large command is proposed.
     private LogIndex _lastHugeIndex;
 
-    /// <summary>The memory of the payloads of the entries that this replica proposes.</summary>
+    /// <summary>The arena for the payloads of the entries that this replica proposes.</summary>
     public PayloadArena Payloads { get; } = new(loop.PayloadPool, MaxSegmentBytes(loop.Config));
 
     // No flush frees the open segment or the current payload chunk. When hundreds of replicas share little memory, both
-    // must therefore shrink with each replica's share of it.
+    // must therefore shrink with each replica's share of that memory.
     private int SegmentBytes =>
         (int)Math.Min(MaxSegmentBytes(loop.Config), Math.Max(MinSegmentBytes, loop.WriteMemory.RetainBytes / 4));
 
@@ -46,7 +47,10 @@ internal sealed class LogRetention(ShardLoop loop, RaftCore raft)
         (_closedSegmentBytes, _openSegmentBytes) = (_closedSegmentBytes + _openSegmentBytes, 0);
     }
 
-    /// <summary>True if the applied but unflushed entries take more memory than one and a half memtables.</summary>
+    /// <summary>
+    /// True if the applied but unflushed entries take more memory than one and a half memtables (at least 1 MiB), or
+    /// include a very large entry.
+    /// </summary>
     public bool IsFlushDue(LogIndex flushed) => UnflushedExceeds(flushed, _flushThresholdBytes);
 
     /// <summary>True if the unflushed entries are large enough that an idle shard should flush them.</summary>

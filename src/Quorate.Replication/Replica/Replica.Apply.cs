@@ -13,20 +13,20 @@ internal sealed partial class Replica
     private bool _isRemoved;
     private bool _isFlushWanted;
     private int _appliedLevel; // The highest feature level of any applied entry.
-    private int _logLevel; // The lower bound that the entries in the log set for the level of new ones.
-    private LogPosition _unpublished; // The last applied entry before a partly applied one, if not published yet.
+    private int _logLevel; // The minimum feature level of new entries, given the entries in the log.
+    private LogPosition _unpublished; // The last fully applied entry, if a partly applied entry delays its publish.
 
     /// <summary>On a standby member, delays entries until their dependencies in other shards are applied.</summary>
     public StandbyGate Gate { get; }
 
-    /// <summary>The term and the timestamp of the command entry that is being applied, or was last.</summary>
+    /// <summary>The term and the timestamp of the current or most recently applied command entry.</summary>
     public (Term Term, HybridTime Stamp) CurrentEntry { get; private set; }
 
     /// <summary>Prefetches the data that the newly appended entries will read when they are applied.</summary>
     public void PrefetchAppended()
     {
         if (IsHalted) { _toPrefetch.Clear(); } // A halted replica applies nothing, and must not read corrupt data.
-        if (_steps.IsActive) { _toPrefetch.Clear(); } // The machine is in the middle of a command.
+        if (_steps.IsActive) { _toPrefetch.Clear(); } // The state machine is in the middle of a command.
         long end = _engine.Prefetches + MaxPrefetches;
         foreach (LogEntry entry in _toPrefetch)
         {
@@ -40,7 +40,7 @@ internal sealed partial class Replica
         _toPrefetch.Clear();
     }
 
-    /// <summary>Applies committed entries until the byte or time budget is spent, or none is left.</summary>
+    /// <summary>Applies committed entries until the byte or time budget is spent, or no entry is left.</summary>
     public void ApplySlice(long budget, TurnBudget? time)
     {
         Invariant.Holds(!IsHalted && !_isDiscarded, $"{Shard} applies entries while it is out of service");
@@ -61,10 +61,10 @@ internal sealed partial class Replica
         LogPosition position = _unpublished;
         _unpublished = default;
 
-        // If every slice ended within an entry, nothing would ever be published.
+        // Stop after a paused entry. If every call ended within an entry, nothing would ever be published.
         if (Buggify("apply-one-entry") || _applier.IsPaused) { budget = 1; }
 
-        // Bounds the unflushed writes of a multi-step command. The end of a flush, or the next tick, resumes it.
+        // Bounds the unflushed writes of a multi-step command. A finished flush or the next tick resumes the command.
         if (_machine.IsUnfinished && _engine.UnflushedBytes > Config.Engine.MaxWaitingMemTables * (long)Config.Engine.MemTableBytes)
         {
             _jobs.Start();
@@ -134,13 +134,13 @@ internal sealed partial class Replica
     /// <summary>The <see cref="IStateMachine.Revision"/> of the published state.</summary>
     public long Revision { get; private set; }
 
-    /// <summary>A counter that changes with the published state, except by entries that only carry the time.</summary>
+    /// <summary>Changes whenever the published state does, except for entries that only advance the clock.</summary>
     public ulong ChangeCounter { get; private set; }
 
     /// <summary>The transactions in the published state.</summary>
     public TransactionCounts Transactions { get; private set; }
 
-    // A leader validates membership changes against its store, so the shard with the member records never pauses.
+    // The shard with the member records never pauses within an entry: membership changes are validated against it.
     private bool MayPause => !IsSystem || _records.State == ClusterRecordsState.Given;
 
     /// <summary>Requests a flush of all applied entries, unless a requested flush is still pending.</summary>
@@ -187,13 +187,13 @@ internal sealed partial class Replica
     /// <inheritdoc cref="ProposalQueue.FailAll"/>
     public void FailProposals() => _proposals.FailAll();
 
-    /// <summary>The <see cref="IStateMachine.Access"/> of the published state. Any thread.</summary>
+    /// <summary>The <see cref="IStateMachine.Access"/> of the published state. Thread-safe.</summary>
     public AccessVersion Access { get; private set; } = AccessVersion.None;
 
-    /// <summary>The last result of <see cref="MeasureSize"/>. Any thread.</summary>
+    /// <summary>The last result of <see cref="MeasureSize"/>. Thread-safe.</summary>
     public long LastSize { get; private set; }
 
-    /// <summary>False while a restore fills the shard, or while it keeps the rows of a split's new shard.</summary>
+    /// <summary>False if the shard is being restored, is closed, or still keeps the rows of a split's child.</summary>
     public bool OwnsAllRows => !_restore.IsActiveOrClosed && !Splits.RetainsChildRows;
 
     /// <summary>Measures the files and memtables, without the dead parts of value files.</summary>
@@ -201,13 +201,13 @@ internal sealed partial class Replica
 
     /// <summary>
     /// True if the cluster requires authentication (<c>IsLocked</c>), and this new, restored or recovered replica has
-    /// not applied that setting yet. No client may reach it then. Any thread.
+    /// not applied that setting yet. Clients must not reach the replica meanwhile. Thread-safe.
     /// </summary>
     public bool AwaitsAuthEnable(KeyspaceList list) => list.IsLocked && (Shard == ShardId.First
         ? !Access.RequiresLogin
         : !Access.IsLocked && list.Find(Shard) is { } keyspace && list.Find(keyspace.Name)?.Shard == Shard);
 
-    /// <summary>Its <see cref="QuotaGate.ContentBytesOf"/> at the node's last report of its load.</summary>
+    /// <summary>The replica's <see cref="QuotaGate.ContentBytesOf"/> in the node's last load report.</summary>
     public long ReportedContentSize { get; set; }
 
     /// <inheritdoc cref="IStateMachine.ChangesAccess"/>
@@ -246,7 +246,7 @@ internal sealed partial class Replica
         if (_isEpochDue) { BeginEpoch(EntryMilliseconds); }
     }
 
-    // Stores the level, so that a later leader knows it even if a member is down and cannot be polled.
+    // Stores the feature level, so that a later leader knows it even if a member is down and cannot be polled.
     private void StoreLevel(int level)
     {
         if (level <= _appliedLevel) { return; }
@@ -268,7 +268,7 @@ internal sealed partial class Replica
         _replies.FailUnpublished();
     }
 
-    /// <summary>Handles a command that bypasses the state machine, such as an internal one; otherwise false.</summary>
+    /// <summary>Applies a command that bypasses the state machine. Returns false for any other command.</summary>
     public bool TryApplyInternal(LogIndex index, ReadOnlySpan<byte> command, int level, ByteWriter reply)
     {
         if (HostCommand.IsHostCommand(command)) { ApplyHostCommand(index, command, level, reply); }
@@ -316,8 +316,8 @@ internal sealed partial class Replica
             ChangePlacementMap(new PlacementChange.Cluster(Members.Placements, ActivatesMap: false), entry.Index);
         }
 
-        // The next entry records on every disk of the new group that this one is committed. A group that shrank from
-        // two replicas to one could otherwise need the departed replica to learn that.
+        // The next entry records on every disk of the new group that this entry is committed. A group that shrank from
+        // two replicas to one could otherwise need the departed replica to confirm the commit.
         _clock.WantsEntry = _raft.Role == Role.Leader;
 
         _engine.Publish(entry.Position);
@@ -340,7 +340,7 @@ internal sealed partial class Replica
         ReadEpoch();
     }
 
-    // Installs the snapshot that Raft accepted (Raft paper, section 7): its engine replaces ours, and the log restarts.
+    // Installs the snapshot that Raft accepted (Raft paper, section 7): replaces the engine and resets the log.
     private void InstallReceivedSnapshot(SnapshotMeta snapshot, WalBatch batch)
     {
         AbandonCommand();

@@ -11,7 +11,7 @@ internal sealed partial class Replica
     private ClusterRecordsLocation _records = null!; // Set whenever the store is opened or replaced.
     private bool _isStepInFlight;
 
-    /// <summary>Where the records are, as far as this group knows.</summary>
+    /// <summary>Where the cluster records are stored, as far as this group knows.</summary>
     public ClusterRecordsLocation ClusterRecords => _records;
 
     /// <summary>True if this is the cluster group and it has adopted the records. See ClusterMove.md.</summary>
@@ -23,7 +23,7 @@ internal sealed partial class Replica
     /// <summary>True while replies must wait until the first shard has applied the same membership change.</summary>
     public bool HoldsReplies => _firstShard.AwaitsRemoval || _firstShard.AwaitsPromotion();
 
-    /// <summary>Proposes a step of a move or split, unless one is in flight. The state shows its outcome.</summary>
+    /// <summary>Proposes a step of a records move or a split, unless a step is in flight. It has no reply.</summary>
     public void ProposeStep(ReadOnlyMemory<byte> step)
     {
         if (_isStepInFlight) { return; }

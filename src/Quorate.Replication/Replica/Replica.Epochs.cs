@@ -11,8 +11,8 @@ internal sealed partial class Replica
     /// <summary>The Unix time of the entry that is being applied.</summary>
     public long EntryMilliseconds => CurrentEntry.Stamp.UnixMilliseconds;
 
-    /// <summary>Stores the next epoch, and opens the machine again so that it reads it.</summary>
-    /// <param name="now">The Unix time.</param>
+    /// <summary>Stores the next epoch, and reopens the state machine so that it reads the new epoch.</summary>
+    /// <param name="now">The current Unix time in milliseconds.</param>
     /// <param name="restoredEpochTime">The Unix time that the epoch of the restored backup had reached.</param>
     public void BeginEpoch(long now, long restoredEpochTime = 0)
     {

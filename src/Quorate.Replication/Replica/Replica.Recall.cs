@@ -17,7 +17,7 @@ internal sealed partial class Replica
         MarkDirty();
     }
 
-    /// <summary>Turns <see cref="Raft.RaftCore.PersistsCommitIndex"/> on for the rest of this run.</summary>
+    /// <summary>Enables <see cref="Raft.RaftCore.PersistsCommitIndex"/> until the replica is closed.</summary>
     public void EnableCommitPersistence()
     {
         if (_raft.PersistsCommitIndex) { return; }

@@ -4,9 +4,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Repairs a replica with corrupt files. It keeps its log and vote until its peers hold all its entries. It is then
-/// replaced by a blank replica, which keeps the term, the vote and the last log position for elections, and receives a
-/// snapshot. Its records stay in the node's WAL until that snapshot is installed. See Damage.md.
+/// Repairs a replica with corrupt files. The replica keeps its log and vote until its peers hold all its entries. A
+/// blank replica then replaces it, keeps the term, the vote and the last log position for elections, and receives a
+/// snapshot. The old records stay in the node's WAL until that snapshot is installed. See Damage.md.
 /// </summary>
 internal sealed partial class Replica
 {
@@ -17,8 +17,8 @@ internal sealed partial class Replica
     public bool IsHalted { get; private set; }
 
     /// <summary>
-    /// True if the replica's files may be discarded. A leader must transfer leadership first. A halted replica keeps
-    /// its log in memory. If that log grows too large, a leader exists that can rebuild it, so it stops waiting.
+    /// True if the replica's files may be discarded. A leader must transfer leadership first. A halted replica stops
+    /// waiting for its peers once its in-memory log is too large, which proves that a leader exists to rebuild it.
     /// </summary>
     public bool CanBeReplaced => _raft.Role != Role.Leader && !_quarantine.HasJob
         && (_raft.CanBeDiscarded || (IsHalted && _raft.LogBytes > Config.MaxWaitingBytes));
@@ -29,7 +29,7 @@ internal sealed partial class Replica
     /// <summary>True while the replica waits to be replaced, which needs the data loops to pause.</summary>
     public bool AwaitsReplacement { get; set; }
 
-    /// <summary>True from the quarantine of its corrupt files until a snapshot is installed.</summary>
+    /// <summary>True from the quarantine of the replica's corrupt files until a snapshot is installed.</summary>
     public bool IsBlank { get; private set; }
 
     /// <summary>False during a repair, when the replica may be behind its earlier state.</summary>
@@ -41,10 +41,10 @@ internal sealed partial class Replica
     /// <summary>The term and the vote, which survive the loss of the engine's files.</summary>
     public HardState RetainedHardState => new(_raft.Term, _raft.Vote, LogIndex.Zero);
 
-    /// <summary>The log position that a candidate must have reached to get the vote of a replacement.</summary>
+    /// <summary>The log position that a candidate must have reached to get the replacement replica's vote.</summary>
     public LogPosition PromisedPosition => _raft.MaxAcknowledged;
 
-    /// <summary>True if the state is intact, and the log has reached all that the replica acknowledged.</summary>
+    /// <summary>True if the state is intact, and the log has every entry that the replica ever acknowledged.</summary>
     public bool IsRebuilt => !IsBlank && Damage is null && _raft.HasReachedVoteFloor;
 
     /// <summary>True if the file belongs to the state that is in use.</summary>
@@ -75,18 +75,18 @@ internal sealed partial class Replica
         (ScrubbedBytes, ScrubDamage) = (damaged.ScrubbedBytes, damaged.ScrubDamage);
     }
 
-    /// <summary>The numbers that a later replica of this shard must not reuse in this run of the node.</summary>
+    /// <summary>The ids that a later replica of this shard must not reuse in this incarnation of the node.</summary>
     public UsedNumbers UsedIdentifiers =>
         new(_proposals.SequenceSource, _reads.LastContext, LastGeneration, _engine.Applied.Index);
 
-    /// <summary>Continues the numbers of the previous replica. No request may be pending yet.</summary>
+    /// <summary>Continues after the ids that the previous replica used. No request may be pending yet.</summary>
     public void ContinueAfter(in UsedNumbers used)
     {
         _proposals.ContinueAfter(used.Requests!);
         _reads.ContinueAfter(used.Context);
     }
 
-    // A snapshot has replaced the corrupt files.
+    // Called when a snapshot has replaced the corrupt files.
     private void ClearDamage() => (Damage, IsHalted, _reports.IsUnrepairable) = (null, false, false);
 
     private void TickRepair()
@@ -96,7 +96,7 @@ internal sealed partial class Replica
     }
 }
 
-/// <summary>Ids that a shard's replicas have used in this run. Reuse would confuse late replies and jobs.</summary>
+/// <summary>Ids that a shard's replicas used since the node started. Late replies and jobs may carry them.</summary>
 /// <param name="Requests">The source of the sequence numbers of commands.</param>
 /// <param name="Context">The context of the last ReadIndex request.</param>
 /// <param name="Generation">The highest generation number.</param>

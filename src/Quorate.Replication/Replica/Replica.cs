@@ -9,13 +9,13 @@ namespace Quorate.Replication;
 /// <summary>
 /// One replica of a shard: its Raft core, state machine, storage engine and pending requests. This file opens the
 /// replica, ticks it, and handles each <see cref="Ready"/>; DESIGN.md lists its components. The event loop processes
-/// (visits) a replica once it is marked dirty. A quiet (idle) replica skips most ticks, a sleeping one all of them.
+/// (visits) a replica once it is marked dirty. A quiet (idle) replica skips most ticks; a sleeping one skips all.
 /// </summary>
 internal sealed partial class Replica
 {
     private const int ReclaimDivisor = 8;
     private const int AdaptTicks = 10;
-    private const int RetainedBufferBytes = 256; // The capacity that a trimmed buffer retains.
+    private const int RetainedBufferBytes = 256; // The capacity, in bytes, that a trimmed buffer retains.
 
     private readonly ShardLoop _loop;
     private readonly EngineKeys _keys;
@@ -46,24 +46,24 @@ internal sealed partial class Replica
     private readonly EngineJobs _jobs;
     private readonly FirstShardWatch _firstShard;
     private readonly ReplicaQuarantine _quarantine;
-    private StorageEngine _engine; // Invariant: its applied index never falls, and is at most Raft's commit index.
-    private int _generation; // Invariant: it rises with each installed snapshot.
+    private StorageEngine _engine; // Invariant: its applied index never decreases or exceeds Raft's commit index.
+    private int _generation; // Invariant: it increases with each installed snapshot.
     private LogPosition? _resetLogAt; // Set while opening, if the engine is ahead of the log.
     private LogIndex _flushRequestedAt; // The applied index at the last request for a flush.
     private bool _isDiscarded;
-    private bool _isHeartbeatDue; // The next heartbeats are periodic ones, and go in urgent frames.
+    private bool _isHeartbeatDue; // The next heartbeats are periodic, and are sent in urgent frames.
     private long _obsoleteAtLastReclaim;
 
-    /// <summary>Opens the replica's files. Any thread. The loop calls <see cref="AfterOpen"/> next.</summary>
+    /// <summary>Opens the replica's files. Thread-safe. The loop calls <see cref="AfterOpen"/> next.</summary>
     /// <param name="loop">The loop that will own the replica.</param>
     /// <param name="descriptor">The shard's configuration at its creation.</param>
     /// <param name="self">The replica's id.</param>
     /// <param name="recovered">The replica's records in the node's WAL.</param>
     /// <param name="incarnation">
-    /// A unique incarnation id; 0 for a new replica, which has no earlier votes or entries.
+    /// A unique id; 0 for a new replica, which has no earlier votes or entries.
     /// </param>
     /// <param name="random">Randomizes election timeouts.</param>
-    /// <param name="used">The numbers that earlier replicas of the shard have used in this run.</param>
+    /// <param name="used">The ids that earlier replicas of the shard have used since the node started.</param>
     public Replica(
         ShardLoop loop, ShardDescriptor descriptor, ReplicaId self, RecoveredShard? recovered, ulong incarnation,
         Prng random,
@@ -166,13 +166,13 @@ internal sealed partial class Replica
     /// <summary>The WAL lane (ordered sequence of batches) for the replica's records.</summary>
     public LogLane WalLane { get; }
 
-    /// <summary>The shard's directory. The engine's files are in a generation below it.</summary>
+    /// <summary>The shard's directory. The engine's files are in a numbered subdirectory (generation).</summary>
     public string Directory { get; }
 
-    /// <summary>True once the replica was removed or its shard deleted. This id never takes part again.</summary>
+    /// <summary>True once the replica was removed or its shard deleted. Its replica id is never used again.</summary>
     public bool IsTombstoned { get; private set; }
 
-    /// <summary>True while the replica is in the list that the loop's next flush visits.</summary>
+    /// <summary>True while the replica is in the loop's list of replicas to process next.</summary>
     public bool IsDirty { get; set; }
 
     /// <summary>True while the replica is in the loop's list of changed statuses.</summary>
@@ -217,17 +217,17 @@ internal sealed partial class Replica
     /// <summary>The number of the directory that holds the engine's files.</summary>
     public int Generation => _generation;
 
-    /// <summary>The bytes that scrubs have read, including those of the replicas that this one replaced.</summary>
+    /// <summary>The bytes that scrubs have read, including those of the replicas that this replica replaced.</summary>
     public long ScrubbedBytes { get; private set; }
 
-    /// <summary>The number of corrupt or unreadable files that those scrubs found.</summary>
+    /// <summary>The number of corrupt or unreadable files that scrubs have found.</summary>
     public long ScrubDamage { get; private set; }
 
     public Role Role => _raft.Role;
 
     public Term Term => _raft.Term;
 
-    /// <summary>The highest feature level of an applied entry. A build without that level must stop.</summary>
+    /// <summary>The highest feature level of an applied entry. A build that does not support it must stop.</summary>
     public int AppliedLevel => _appliedLevel;
 
     /// <summary>The known leader, or none.</summary>
@@ -264,13 +264,13 @@ internal sealed partial class Replica
     /// <summary>True if this replica is the leader, and no membership change is in progress.</summary>
     public bool CanChangeMembers => _raft.CanChangeMembership;
 
-    /// <summary>True for a new replica that has not received the state yet, or one whose state was damaged.</summary>
+    /// <summary>True for a new or blank replica that has not received a snapshot yet.</summary>
     public bool IsUninitialized => _raft.Membership.Voters.IsEmpty;
 
     /// <inheritdoc cref="ReplicaSleep.IsAsleep"/>
     public bool IsAsleep => Sleep.IsAsleep;
 
-    /// <summary>True if a component needs every tick, and processing by the loop after it.</summary>
+    /// <summary>True if a component needs every tick, and the loop must process the replica after each tick.</summary>
     public bool HasWork => !(
         _admission.IsIdle && _proposals.IsIdle && _leaderQueue.IsIdle && _reads.IsIdle && _snapshots.IsIdle &&
         _committed.Count == 0 && LeadershipTransfers.IsIdle && !_replies.HasHeldReplies && !_clock.WantsEntry &&
@@ -279,7 +279,7 @@ internal sealed partial class Replica
     /// <summary>True if the replica needs no ticks, so that it may sleep.</summary>
     public bool IsIdle => !HasWork && _machine.NextDeadline is null && !_consistencyCheck.IsDue;
 
-    /// <summary>True if a leader should begin a comparison of the replicas or a cleanup.</summary>
+    /// <summary>True if a leader should begin a consistency check or a cleanup.</summary>
     public bool IsPeriodicWorkDue => _consistencyCheck.IsDue || _cleanup.IsDue;
 
     /// <summary>The shard's clock as this replica estimates it, including the time that a leader has slept.</summary>
@@ -317,13 +317,13 @@ internal sealed partial class Replica
     /// <summary>See <see cref="FileCleanup"/>.</summary>
     public void CleanUp(string name, Action delete) => _loop.Cleanup.Run(name, delete);
 
-    /// <summary>The running jobs that store a received snapshot. They may create this replica's directory.</summary>
+    /// <summary>The number of jobs that are writing a snapshot. They may create this replica's directory.</summary>
     public int ReceivingJobs { get; set; }
 
     /// <inheritdoc cref="CommandAdmission.Propose"/>
     public void Propose(ProposeRequest request) => _admission.Propose(request);
 
-    /// <summary>Receives commands that another member has forwarded to this one as the leader.</summary>
+    /// <summary>Receives commands that another member has forwarded to this replica as the leader.</summary>
     public void OnForwarded(NodeId origin, List<QueuedCommand> commands) =>
         _admission.AdmitForwarded(origin, commands, isTermMismatch: false);
 
@@ -417,7 +417,7 @@ internal sealed partial class Replica
         Gate.Tick();
         _proposals.Tick();
         _reads.Tick();
-        if (_snapshots.TryEndCatchUp()) { CompactLog(); } // The next flush may be far away.
+        if (_snapshots.TryEndCatchUp()) { CompactLog(); } // The next flush may not happen soon.
         _snapshots.Tick();
         _clock.Tick(isStopped: _admission.IsSaturated || IsHalted, _raft.Commit);
         _throttle.Tick();
@@ -488,7 +488,7 @@ internal sealed partial class Replica
         if (_isRemoved && _committed.Count == 0 && !_replies.HasHeldReplies) { Retire(); }
     }
 
-    // Passes commands to the leader, which may be this replica. Without a leader they wait.
+    // Passes commands to the leader, which may be this replica. If no leader is known, the commands stay queued.
     private void SubmitCommands()
     {
         _admission.ReleaseHeld();
@@ -509,7 +509,7 @@ internal sealed partial class Replica
         _leaderQueue.SendRefusals();
     }
 
-    /// <summary>The writes with this token are durable, so the messages that depend on them are sent.</summary>
+    /// <summary>Called when the writes with this token are durable. Sends the messages that depend on them.</summary>
     public void Persisted(ulong token, ImmutableArray<RaftMessage> messages)
     {
         if (IsTombstoned) { return; }
@@ -544,7 +544,7 @@ internal sealed partial class Replica
         MarkDirty();
     }
 
-    /// <summary>Transfers leadership to the most up-to-date voter, preferring reachable ones.</summary>
+    /// <summary>Transfers leadership to the most up-to-date voter, preferring reachable voters.</summary>
     /// <param name="isEligible">Selects the eligible voters; null for all.</param>
     public void TransferToBestVoter(Func<ReplicaId, bool>? isEligible = null)
     {
@@ -600,7 +600,7 @@ internal sealed partial class Replica
         IsTombstoned = true;
         _isDiscarded = true;
         _committed.Clear();
-        _toPrefetch.Clear(); // It may still wait in the apply queue, and its engine is freed now.
+        _toPrefetch.Clear(); // The replica may still be in the apply queue, but its engine is freed now.
         _snapshots.AbandonReceiver();
         Close();
     }
@@ -611,8 +611,8 @@ internal sealed partial class Replica
         _engine.Dispose();
     }
 
-    // The replica was removed, and has sent its last messages. It leaves a tombstone, after which the WAL drops its
-    // other records. The removal must be flushed first, because a tombstone tells candidates that it is committed.
+    // Called once a removed replica has sent its last messages. A tombstone lets the WAL drop the replica's other
+    // records. The removal is flushed first, because a tombstone tells candidates that the removal is committed.
     private void Retire()
     {
         IsTombstoned = true;
@@ -673,7 +673,7 @@ internal sealed partial class Replica
         _resetLogAt = null;
     }
 
-    /// <summary>Fault injection: true if the simulator wants the rare code path at this site.</summary>
+    /// <summary>Fault injection: true if the simulator selects the rare code path with this name.</summary>
     public bool Buggify(string site) => Config.Buggify?.Fires(site) ?? false;
 
     private void Send(RaftMessage message)
@@ -684,8 +684,8 @@ internal sealed partial class Replica
         PeerFrame.AddRaft(_loop.FrameTo(node, IsSystem || IsUrgent(message)), message);
     }
 
-    // Heartbeats and votes never wait behind entries. The extra heartbeats of ReadIndex do, because the leader repeats
-    // a probe for each reply, and would fill the link with copies of a probe that is still queued.
+    // Heartbeats and votes never wait behind entries. ReadIndex heartbeats do wait: the leader resends a probing append
+    // for each heartbeat reply, and would fill the link with copies of an append that is still queued.
     private bool IsUrgent(RaftMessage message) => message is Heartbeat heartbeat
         ? _isHeartbeatDue || heartbeat.ReadRound is 0 or Heartbeat.SleepRound
         : message is HeartbeatReply or RequestVote or RequestVoteReply;
@@ -711,7 +711,7 @@ internal sealed partial class Replica
         if (!IsHalted) { RequestFlush(); }
     }
 
-    /// <summary>Releases the buffers and caches that its components keep for the next request.</summary>
+    /// <summary>Releases the buffers and caches that the replica's components keep for the next request.</summary>
     public void ReleaseBuffers()
     {
         _applied.TrimBuffer(RetainedBufferBytes);

@@ -11,7 +11,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachine machine)
 {
-    private StateCheck? _check; // The last check that a host command began.
+    private StateCheck? _check; // The last check that was begun by a host command.
     private HashTask? _hashTask;
     private (LogIndex At, StateReport Report)? _pendingReport;
     private StateCheck? _lastEvaluated;
@@ -29,16 +29,17 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     public bool IsIdle => _hashTask is null && _pendingReport is null && !_isCheckProposed && !_wantsFirstCheck;
 
     /// <summary>
-    /// True if this replica is the leader and should propose a check. Every replica counts from the last check that it
-    /// has applied, so a change of leader does not affect the schedule.
+    /// True if this replica is the leader and should propose a check. Every replica measures the check interval from
+    /// the last check that it has applied, so a change of leader does not affect the schedule.
     /// </summary>
     public bool IsDue => replica.Role == Role.Leader && _hashTask is null && _pendingReport is null && IsIntervalOver;
 
-    // A second interval applies once the state machine has made records obsolete.
+    // A second interval, CheckTicksAfterDiscard, also applies once the state machine has made records obsolete.
     private bool IsIntervalOver => HasPassed(loop.Config.CheckTicks) ||
         (HasPassed(loop.Config.CheckTicksAfterDiscard) && machine.GarbageCount > _obsoleteAtLastCheck);
 
-    // Releases without host commands run their checks in the state machine. The newer check counts.
+    // Releases without host commands run their checks in the state machine. If both kinds of check exist, the newer
+    // check is used.
     private StateCheck? LastCheck => machine.LegacyChecks?.Last is { } old && !(_check?.At >= old.At) ? old : _check;
 
     private bool UsesHostCommands => loop.Level >= FeatureLevel.HostChecks && !replica.Buggify("first-level");
@@ -59,7 +60,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         if (check.BecameUndecided) { machine.MarkDiverged(replica.Engine); }
     }
 
-    /// <summary>Takes over the counters of the damaged replica that this one replaces.</summary>
+    /// <summary>Takes over the counters of the damaged replica that this replica replaces.</summary>
     public void ContinueAfter(ReplicaCheck damaged)
     {
         _lastLogged = damaged._lastLogged;
@@ -67,7 +68,10 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     }
 
     /// <summary>Evaluates the result of the last check.</summary>
-    /// <returns>The corruption of this replica if it differs from a majority; otherwise null.</returns>
+    /// <returns>
+    /// An exception that describes the corruption, if this replica's hash differs from the majority's hash; otherwise
+    /// null.
+    /// </returns>
     public CorruptFileException? FindDivergence()
     {
         StateCheck? check = LastCheck;
@@ -83,8 +87,8 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         _lastLogged = check;
         foreach (StateReport report in check.DivergentReports)
         {
-            // The report must be about the current files, which a snapshot may have replaced since. One of the agreeing
-            // replicas must also still be a member, so that it can rebuild this one.
+            // The hash report must describe the current files. A snapshot may have replaced the files that were hashed.
+            // One of the agreeing replicas must also still be a member, so that it can rebuild this replica.
             bool isLocal = report.Replica == replica.Id && report.Generation == replica.Generation;
             if (isLocal &&
                 check.Reports.Any(
@@ -165,7 +169,9 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         _hashTask = new(check.At, hasher, replica.Engine.OpenReadView());
     }
 
-    /// <summary>Hashes the next slice, sends the report, and proposes a check that is due.</summary>
+    /// <summary>
+    /// Hashes the next part of the state, proposes this replica's hash report, and proposes a check that is due.
+    /// </summary>
     public void Tick()
     {
         if (replica.IsBlank || replica.IsHalted) { return; }
@@ -219,11 +225,12 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         _pendingReport = (task.At, new(replica.Id, replica.Generation, task.Value));
         EndHash(discardsReport: false);
 
-        // A check that began at once would replace this one before a slightly slower replica has reported.
+        // If the next check began immediately, it would replace this check before a slightly slower replica has
+        // reported its hash.
         if (IsIntervalOver) { _lastCheckTick = loop.TicksWithSkips; }
     }
 
-    // Repeats the report until it has been applied, or another check has begun.
+    // Proposes this replica's hash report repeatedly, until the report has been applied, or another check has begun.
     private void SendReport()
     {
         if (_pendingReport is not { } report || _isReportSent || loop.View.IsStopping) { return; }

@@ -3,9 +3,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Keeps the corrupt files of a replica out of use while its peers rebuild it, and deletes them afterwards. The files
-/// are in generations, the numbered directories of the storage engine. A marker file names the last damaged generation,
-/// so that the repair survives a restart. See Damage.md.
+/// Keeps the corrupt files of a replica out of use while its peers rebuild it, and deletes those files afterwards. The
+/// files are in generations, the numbered directories of the storage engine. A marker file names the last damaged
+/// generation, so that the repair survives a restart. See Damage.md.
 /// </summary>
 internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
 {
@@ -17,18 +17,21 @@ internal sealed class ReplicaQuarantine(ShardLoop loop, Replica replica)
     public RepairMark? Marker { get; private set; }
 
     /// <summary>
-    /// True until the damaged generations are moved to quarantine. Invariant: <see cref="Marker"/> stays meanwhile,
-    /// because nothing else keeps them out of use.
+    /// True until the damaged generations are moved to quarantine. Invariant: <see cref="Marker"/> is kept meanwhile,
+    /// because nothing else keeps those generations out of use.
     /// </summary>
     public bool IsPending { get; private set; }
 
     /// <summary>
-    /// True while a job runs. The replica must not be replaced meanwhile, because the job could delete the marker of
-    /// its replacement, or rename its files.
+    /// True while a job moves or deletes the corrupt files, if <see cref="NodeConfig.DefersQuarantine"/> is set. The
+    /// replica must not be replaced meanwhile, because the job could delete the replacement's marker, or rename the
+    /// replacement's files.
     /// </summary>
     public bool HasJob => loop.Config.DefersQuarantine && (_isMoving || _isDeleting);
 
-    /// <summary>Reads the marker, and quarantines the damaged generations unless that is left to a job.</summary>
+    /// <summary>
+    /// Reads the marker, and quarantines the damaged generations unless a background job must do that.
+    /// </summary>
     public void Open()
     {
         Marker = RepairMark.Read(loop.Files, replica.Directory);

@@ -3,8 +3,8 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Reduces the cost of ticks and heartbeats for a quiet replica: one that is awake but has no work. Raft and the
-/// shard's clock still get every tick, but the other components get only one per heartbeat interval. The event loop
+/// Reduces the cost of ticks and heartbeats for a quiet replica, which is awake but has no work. Raft and the shard's
+/// clock still get every tick, but the other components get only one tick per heartbeat interval. The event loop
 /// processes the replica only when it is marked dirty. See Sleep.md.
 /// </summary>
 internal sealed class ReplicaQuiet(
@@ -39,7 +39,10 @@ internal sealed class ReplicaQuiet(
         else if (raft.HasReady) { loop.MarkDirty(replica); } // Sending messages does not end the quiet state.
     }
 
-    /// <summary>For the simulator: names what the last tick has wrongly left undone, or returns null.</summary>
+    /// <summary>
+    /// For the simulator: describes the work that the last tick should have scheduled but did not. Returns null if no
+    /// work was missed.
+    /// </summary>
     public string? FindMissedWork()
     {
         if (replica.IsTombstoned) { return null; }

@@ -5,7 +5,7 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Reports a replica's status, log progress and role changes to the host, the server or simulator that runs the node.
+/// Reports a replica's status, log progress and role changes to the host (the server or simulator that runs the node).
 /// </summary>
 internal sealed class ReplicaReports(
     ShardLoop loop, Replica replica, RaftCore raft, IStateMachine machine, ReplicaCheck check)
@@ -15,7 +15,7 @@ internal sealed class ReplicaReports(
     private long _leaderChanges;
     private StatusKey _statusKey;
 
-    /// <summary>The most recently built status; null before the first.</summary>
+    /// <summary>The most recently built status; null until a status has been built.</summary>
     public ShardStatus? LastStatus { get; private set; }
 
     /// <summary>True if the role or the log has changed since it was last reported.</summary>
@@ -32,7 +32,7 @@ internal sealed class ReplicaReports(
     private ReplicaId Leader =>
         loop.Config.Placement is { Limits.BalancesLeaders: true } ? raft.ExpectedLeader : raft.Leader;
 
-    /// <summary>Reports damage in a member that has no peer that could repair it.</summary>
+    /// <summary>Marks the replica as corrupt on a member that has no peer that could repair the replica.</summary>
     public void MarkUnrepairable()
     {
         IsUnrepairable = true;
@@ -71,7 +71,7 @@ internal sealed class ReplicaReports(
             replica.Shard, _reportedProgress.Last, _reportedProgress.Durable, _reportedProgress.Commit);
     }
 
-    /// <summary>Logs a change of the term, the leader or the role. Returns false if there was none.</summary>
+    /// <summary>Logs a change of the term, the leader or the role. Returns false if nothing has changed.</summary>
     public bool ReportRole(out bool hasNewLeader)
     {
         bool leaderChanged = raft.Leader != _reportedRole.Leader || raft.Term != _reportedRole.Term;
@@ -128,8 +128,8 @@ internal sealed class ReplicaReports(
         };
     }
 
-    // The values whose change invalidates the cached status. The log's size stands in for its last index, which cannot
-    // change without it.
+    // The values whose change invalidates the cached status. The log's size stands in for its last index, because the
+    // last index cannot change unless the size changes.
     private readonly record struct StatusKey(
         Role Role, Term Term, ReplicaId Vote, ReplicaId Leader, LogIndex Commit, long LogBytes, LogIndex Applied,
         Membership Membership, long DiskBytes, long HeldBytes, long LeaderChanges, int ReplicaCount, int Pressure,

@@ -6,32 +6,33 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Decides when an idle replica sleeps (quiesces, in CockroachDB's terms) and wakes. A sleeping replica gets no ticks,
-/// and releases its memory after a while; keepalives between nodes replace its heartbeats. Marking it dirty, which
-/// requests processing by the event loop, wakes it. A peer is heard if its node has recently sent a message. See
-/// Sleep.md.
+/// and releases its memory after a while; keepalives between nodes replace its heartbeats. A replica wakes when it is
+/// marked dirty, which requests processing by the event loop. See Sleep.md.
 /// </summary>
 internal sealed class ReplicaSleep(
     ShardLoop loop, Replica replica, RaftCore raft, ReplicaClock clock, EngineJobs jobs, LogRetention log)
 {
-    // ShardLoop.Now and ShardLoop.TicksWithSkips (the same plus the ticks that a test has skipped) when the replica
-    // fell asleep. Invariant: the shard's clock counts the ticks since then exactly once, when the replica wakes.
+    // ShardLoop.Now and ShardLoop.TicksWithSkips (ShardLoop.Now plus the ticks that a test has skipped) when the
+    // replica fell asleep. Invariant: the shard's clock counts the ticks since then exactly once, when the replica
+    // wakes.
     private long _sleepStartTick;
     private long _sleepStartAge;
 
-    // When the replica fell asleep, or last checked whether it must wake. A member that returns later wakes a leader.
+    // The tick at which the replica fell asleep, or last checked whether it must wake. A sleeping leader wakes if a
+    // member becomes reachable again after this tick.
     private long _checkedTick;
 
-    // The ShardLoop.TicksWithSkips at which the replica next tries to release memory. Invariant: it is long.MaxValue
-    // only if everything is flushed and the log was dropped during this sleep.
+    // The ShardLoop.TicksWithSkips at which the replica next tries to release memory. Invariant: the value is
+    // long.MaxValue only if everything is flushed and the log was dropped during this sleep.
     private long _nextReleaseAge;
 
     /// <summary>True while the replica gets no ticks.</summary>
     public bool IsAsleep { get; private set; }
 
-    /// <summary>True while the replica is in the list of those that <see cref="SleepScheduler"/> ticks.</summary>
+    /// <summary>True while the replica is in the list of replicas that <see cref="SleepScheduler"/> ticks.</summary>
     public bool IsInTickList { get; set; }
 
-    /// <summary>True while the replica is in the queue of those that <see cref="SleepScheduler"/> flushes.</summary>
+    /// <summary>True while the replica is in the queue of replicas that <see cref="SleepScheduler"/> flushes.</summary>
     public bool AwaitsFlush { get; set; }
 
     /// <summary>True while the replica sleeps and is being flushed.</summary>
@@ -42,8 +43,9 @@ internal sealed class ReplicaSleep(
         IsAsleep && clock.LeaderTime is not null ? (loop.Now - _sleepStartTick) * loop.Config.TickMilliseconds : 0;
 
     /// <summary>
-    /// The nodes that get keepalives from this one while the group sleeps or has no leader. A learner sends them only
-    /// to its leader, so their number grows linearly with the size of the group.
+    /// The nodes that get keepalives from this node while the group sleeps or has no leader. A learner that is in
+    /// contact with its leader sends keepalives only to that leader, so the number of keepalives grows linearly with
+    /// the size of the group.
     /// </summary>
     public ImmutableArray<NodeId> KeepalivePeers
     {
@@ -72,7 +74,9 @@ internal sealed class ReplicaSleep(
         FallAsleep();
     }
 
-    /// <summary>Returns true if the message is the leader's announcement of sleep, and the replica follows.</summary>
+    /// <summary>
+    /// Returns true if the message is the leader's sleep announcement, and this replica goes to sleep too.
+    /// </summary>
     public bool TryFollowLeader(RaftMessage message)
     {
         if (message is not Heartbeat { ReadRound: Heartbeat.SleepRound } announcement) { return false; }
@@ -98,8 +102,8 @@ internal sealed class ReplicaSleep(
     }
 
     /// <summary>
-    /// Wakes a follower whose leader's node is silent. Wakes a leader that hears an absent member again, has periodic
-    /// work, or has lost its quorum. The death of a follower alone wakes no replica.
+    /// Wakes a follower whose leader's node is unreachable. Wakes a leader if an unreachable member has become
+    /// reachable again, periodic work is due, or the quorum is lost. The failure of a follower alone wakes no replica.
     /// </summary>
     public void WakeIfDue()
     {
@@ -117,7 +121,9 @@ internal sealed class ReplicaSleep(
         Wake();
     }
 
-    /// <summary>Flushes all that the replica has applied. Returns false if there is no flush to wait for.</summary>
+    /// <summary>
+    /// Requests a flush of everything that the replica has applied. Returns false if there is no flush to wait for.
+    /// </summary>
     public bool TryFlush()
     {
         AwaitsFlush = false;
@@ -178,7 +184,7 @@ internal sealed class ReplicaSleep(
         if (raft.LastIndex != replica.Engine.Flushed.Index) { return false; }
         if (HasMemberReturned()) { return false; }
 
-        // Only the leader hears the learners.
+        // Only the leader receives keepalives from the learners.
         foreach (NodeId member in raft.Role == Role.Leader ? replica.Members.Nodes : replica.Members.NodesOfVoters)
         {
             if (!loop.Liveness.IsLive(member)) { return false; }

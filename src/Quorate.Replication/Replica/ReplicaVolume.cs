@@ -11,14 +11,14 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
     /// <summary>The replica's id and the directory of its files.</summary>
     public VolumeReplica Identity { get; } = new(replica.Id, ChunkDirectory.Of(replica.Shard));
 
-    /// <summary>The size in the published state; null while the replica has no state. Any thread.</summary>
+    /// <summary>The volume's size in the published state; null while the replica has no state. Thread-safe.</summary>
     public VolumeSize? Size { get; private set; }
 
     /// <summary>The size of the replica's files once it has fetched all of them.</summary>
     public long FileBytes { get; private set; }
 
     /// <summary>
-    /// True if the ledger shows enough other copies of all files, so that this replica's may be deleted.
+    /// True if the ledger shows enough other copies of all files, so that this replica's files may be deleted.
     /// </summary>
     public bool IsRedundant => machine.CanRemoveReplica(replica.Id, replica.Membership.Voters, static _ => true);
 
@@ -44,7 +44,7 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
         NodeId node = replica.NodeOf(learner);
         if (loop.Map.Members.All(member => member.Node != node)) { return true; }
 
-        // The membership is that of the last applied entry, so the state includes the demotion.
+        // The membership is that of the last applied entry, so the state includes the learner's demotion from voter.
         return replica is { CanChangeMembers: true, IsHalted: false, IsEntryPartlyApplied: false }
             && !loop.Volumes.HasUnrecordedFiles(replica.Shard)
             && machine.CanRemoveReplica(learner, replica.Membership.Voters, other => isAlive(replica.NodeOf(other)));
@@ -53,7 +53,7 @@ internal sealed class ReplicaVolume(ShardLoop loop, Replica replica, IVolumeMach
     /// <summary>
     /// True if the leader should report its membership to the placement map although a learner is still handing over
     /// its files. The placement planner ignores a shard while a replica moves. But this volume has fewer live voters
-    /// than its replication factor, and the move may not finish until the planner adds one.
+    /// than its replication factor, and the move may not finish until the planner adds a voter.
     /// </summary>
     public bool NeedsPlanner(ShardPlacements placements, Func<NodeId, bool> isAlive) =>
         !replica.Members.Placements.SequenceEqual(placements.Members)

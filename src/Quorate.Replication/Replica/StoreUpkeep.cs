@@ -10,7 +10,7 @@ namespace Quorate.Replication;
 internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine machine, LogRetention log)
 {
     private const int ShortageDivisor = 5;
-    private const long IdleBytes = 64 * 1024; // A shard that applies less between two garbage checks is idle.
+    private const long IdleBytes = 64 * 1024; // A shard that applies fewer bytes between two garbage checks is idle.
 
     private long _lastCheckTick;
     private long _appliedAtLastCheck;
@@ -23,7 +23,9 @@ internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine
         loop.TicksWithSkips + ticks - _lastCheckTick
             >= loop.Config.GarbageCheckTicks / (IsShortOfSpace ? ShortageDivisor : 1);
 
-    /// <summary>Runs in each tick of the replica, and once per election timeout while the replica sleeps.</summary>
+    /// <summary>
+    /// Runs whenever the replica ticks its components, and at least once per election timeout while the replica sleeps.
+    /// </summary>
     /// <returns>True if the engine may have jobs now.</returns>
     public bool Tick()
     {
@@ -38,6 +40,6 @@ internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine
         if (isIdle && log.IsWorthFlush(engine.Flushed.Index)) { replica.RequestFlush(); }
         (_lastCheckTick, _obsoleteAtLastCheck, _appliedAtLastCheck) =
             (loop.TicksWithSkips, machine.GarbageCount, replica.AppliedBytes);
-        return true; // This also deletes the files that readers have released meanwhile.
+        return true; // Starting jobs also deletes the files that readers have released meanwhile.
     }
 }

@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>The stage of a shard's restore from a backup (a dump). The numbers are stored.</summary>
+/// <summary>The stage of a shard's restore from a backup (a dump). The numeric values are persisted.</summary>
 public enum RestoreStage : byte
 {
     /// <summary>Records are arriving.</summary>
@@ -32,8 +32,8 @@ public enum RestoreStage : byte
 /// revision, compacted, clock varint | kept users u8.
 /// </summary>
 /// <param name="Stage">The current stage.</param>
-/// <param name="Id">As <see cref="KeyspaceRestore.Id"/>.</param>
-/// <param name="Source">As <see cref="KeyspaceRestore.Source"/>.</param>
+/// <param name="Id">See <see cref="KeyspaceRestore.Id"/>.</param>
+/// <param name="Source">See <see cref="KeyspaceRestore.Source"/>.</param>
 public sealed record RestoreState(RestoreStage Stage, ulong Id, ulong Source)
 {
     private const byte Format = 1;
@@ -53,10 +53,12 @@ public sealed record RestoreState(RestoreStage Stage, ulong Id, ulong Source)
     /// <summary>The revisions and the clock of the dump.</summary>
     internal RestorePoint Point { get; init; }
 
-    /// <summary>True if the shard kept its existing users instead of those in the dump.</summary>
+    /// <summary>True if the shard kept its existing users instead of the users in the dump.</summary>
     internal bool KeptUsers { get; init; }
 
-    /// <summary>Reads the record of a shard; null if no restore has touched the shard.</summary>
+    /// <summary>
+    /// Reads a shard's restore state; null if no restore has begun, or the last restore was canceled.
+    /// </summary>
     public static RestoreState? Read(IStoreReader store)
     {
         ArgumentNullException.ThrowIfNull(store);
@@ -79,7 +81,7 @@ public sealed record RestoreState(RestoreStage Stage, ulong Id, ulong Source)
     /// True if the shard is being restored, and this replica has not applied the end of that restore.
     /// </summary>
     /// <param name="keyspace">The keyspace, as the map has it.</param>
-    /// <param name="shard">One of its shards.</param>
+    /// <param name="shard">One of the keyspace's shards.</param>
     /// <param name="store">The replica's state.</param>
     public static bool IsIncomplete(Keyspace keyspace, ShardId shard, IStoreReader store)
     {

@@ -2,7 +2,7 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>What a <see cref="RestoreStep"/> does. The numbers are in the log.</summary>
+/// <summary>What a <see cref="RestoreStep"/> does. The numeric values are persisted in the log.</summary>
 public enum RestoreAction : byte
 {
     /// <summary>Asks whether the shard is unused, and changes nothing.</summary>
@@ -17,8 +17,8 @@ public enum RestoreAction : byte
     Write = 3,
 
     /// <summary>
-    /// Marks the end of the records, and rebuilds the data that derives from them. The client repeats it while the
-    /// reply is <see cref="RestoreReply.More"/>.
+    /// Marks the end of the records, and rebuilds the data that derives from them. The client repeats this step while
+    /// the reply is <see cref="RestoreReply.More"/>.
     /// </summary>
     Seal = 4,
 
@@ -40,14 +40,14 @@ public enum RestoreReply : byte
     /// <summary>The entry's feature level was too low. Nothing happened.</summary>
     TooEarly = 0,
 
-    /// <summary>The step is complete, or was already.</summary>
+    /// <summary>The step has completed, now or in an earlier attempt.</summary>
     Done = 1,
 
     /// <summary>The step is partly complete. The client must send it again.</summary>
     More = 2,
 
     /// <summary>
-    /// The restore is complete, but the shard kept its existing users instead of the dump's; see
+    /// The restore is complete, but the shard kept its existing users instead of the dump's users; see
     /// <see cref="IRestoreRules.Complete"/>.
     /// </summary>
     KeptUsers = 3,
@@ -55,7 +55,7 @@ public enum RestoreReply : byte
     /// <summary>Clients have written to the shard.</summary>
     InUse = 4,
 
-    /// <summary>The shard does not run this restore: it was canceled, or another one has taken over.</summary>
+    /// <summary>The shard does not run this restore: it was canceled, or another restore has replaced it.</summary>
     NotRunning = 5,
 
     /// <summary>An earlier step is missing.</summary>
@@ -70,11 +70,11 @@ public enum RestoreReply : byte
 
 /// <summary>
 /// One step of restoring a shard from a backup (a dump). It is a log command that the replication layer applies itself,
-/// and is safe to repeat. Layout: 00 | 20 | action u8 | id u64 | source u64 | number varuint | partial u8 | revision,
-/// compacted, clock varint | records to the end. See Restores.md.
+/// and is safe to repeat. Layout: 00 | kind u8 (20) | action u8 | id u64 | source u64 | number varuint | partial u8 |
+/// revision, compacted, clock varint | records to the end. See Restores.md.
 /// </summary>
-/// <param name="Action">What it does.</param>
-/// <param name="Id">The restore that it belongs to.</param>
+/// <param name="Action">What the step does.</param>
+/// <param name="Id">The id of the restore that the step belongs to.</param>
 public readonly record struct RestoreStep(RestoreAction Action, ulong Id)
 {
     /// <summary>The size of the largest record: a server's largest request, with room for its key.</summary>
@@ -91,13 +91,13 @@ public readonly record struct RestoreStep(RestoreAction Action, ulong Id)
     public ulong Source { get; init; }
 
     /// <summary>
-    /// For a write, the number of its batch, from 0. For a seal, the number of batches. For
-    /// <see cref="RestoreAction.Open"/>, 1 if the shard keeps the dump's <see cref="HistoryEpoch"/>, and 0 if it begins
-    /// a new one.
+    /// For a write, the zero-based number of the batch. For a seal, the number of batches. For
+    /// <see cref="RestoreAction.Open"/>, 1 if the shard keeps the dump's <see cref="HistoryEpoch"/>, and 0 if the shard
+    /// begins a new epoch.
     /// </summary>
     public ulong Number { get; init; }
 
-    /// <summary>For a write: true if it is a piece of a large record, which the next batch continues.</summary>
+    /// <summary>For a write: true if the batch is a piece of a large record, which the next batch continues.</summary>
     public bool IsPartial { get; init; }
 
     /// <summary>For <see cref="RestoreAction.Seal"/>: the dump's revisions and clock.</summary>
@@ -111,7 +111,7 @@ public readonly record struct RestoreStep(RestoreAction Action, ulong Id)
         Point is { Revision: >= 1 and <= MaxNumber, Compacted: >= -1, Clock: >= 0 and <= MaxNumber }
         && Point.Compacted <= Point.Revision;
 
-    /// <summary>Writes the command.</summary>
+    /// <summary>Encodes the step as a log command.</summary>
     /// <param name="records">For a write: n x (key bytes | value bytes).</param>
     public ReadOnlyMemory<byte> Encode(ReadOnlySpan<byte> records = default)
     {

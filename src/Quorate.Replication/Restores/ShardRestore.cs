@@ -21,15 +21,15 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
 
     /// <summary>
     /// True while no further entry may be applied. A dump lists the newest version of a key first, but the engine
-    /// assumes that memtables hold newer versions than files do. All records must therefore be flushed before any is
-    /// read.
+    /// assumes that memtables hold newer versions than files do. All records must therefore be flushed before any
+    /// record is read.
     /// </summary>
     public bool AwaitsFlush => _state is { Stage: RestoreStage.Sealed } state && machine.SortsNewestFirst
         && Store.Flushed.Index < state.SealedAt;
 
     /// <summary>
-    /// True if the cluster's metadata shows the restore as finished, but this replica has not applied all of it. Any
-    /// thread may call this.
+    /// True if the cluster's metadata shows the restore as finished, but this replica has not applied the whole
+    /// restore. Thread-safe.
     /// </summary>
     public bool IsBehind => _mayBeBehind && LagsBehindMap();
 
@@ -52,7 +52,8 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
     }
 
     /// <summary>
-    /// Opens the state machine. During a restore it gets an empty store, unless it must keep serving.
+    /// Opens the state machine. During a restore the state machine is given an empty store, unless it must keep
+    /// serving.
     /// </summary>
     public void OpenMachine() =>
         machine.Open(_state is { IsInProgress: true } && !Rules.StaysOpen ? EmptyStore.Instance : Store);
@@ -145,7 +146,7 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
         return RestoreReply.Done;
     }
 
-    // Only the default keyspace needs this. For any other keyspace, canceling deletes the shards.
+    // Only the default keyspace needs this step. For any other keyspace, canceling deletes the shards.
     private RestoreReply Cancel(ulong id)
     {
         if (_state is not { IsInProgress: true } state || (id != 0 && id != state.Id) || !Rules.StaysOpen)
@@ -218,7 +219,8 @@ internal sealed class ShardRestore(ShardLoop loop, Replica replica, IStateMachin
             ReadOnlySpan<byte> value = reader.Bytes();
             if (reader.Failed || key is [] or [0, ..]) { throw new InvalidDataException("A key is the host's."); }
 
-            // Flushes and compactions make the same call, and a failure there would stop the node.
+            // Validates the key now. Flushes and compactions call FilterPrefixLength too, and a failure there would
+            // stop the node.
             int prefix = machine.FilterPrefixLength(key);
             if (prefix < 1 || prefix > key.Length) { throw new InvalidDataException("A key is malformed."); }
             rules.Add(key, value, Store);

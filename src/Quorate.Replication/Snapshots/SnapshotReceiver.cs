@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 /// <summary>
 /// Receives a snapshot's files into a temporary directory, verifies every block, and then renames the directory to its
 /// final name, a new generation (numbered directory) of the storage engine. Disk I/O runs in background jobs. A crash
-/// at any point leaves either the old state or the complete new one.
+/// at any point leaves either the old state or the complete new state.
 /// </summary>
 internal sealed class SnapshotReceiver
 {
@@ -20,7 +20,7 @@ internal sealed class SnapshotReceiver
     private readonly long _windowBytes;
 
     // Offsets in the concatenation of all files. Invariant: _written <= _enqueued <= _totalBytes, and _pendingChunks
-    // holds the bytes between the first two, in order.
+    // holds the bytes between _written and _enqueued, in order.
     private long _enqueued;
     private long _written;
     private bool _isJobRunning; // Invariant: at most one job runs at a time.
@@ -46,12 +46,12 @@ internal sealed class SnapshotReceiver
     public SnapshotOffer Offer { get; }
 
     /// <summary>
-    /// The generation number of the snapshot's final directory. No other snapshot of this run gets the same number,
-    /// because deleting an unwanted snapshot may take longer than receiving the next.
+    /// The generation number of the snapshot's final directory. No other snapshot in this incarnation of the node gets
+    /// the same number, because deleting an unwanted snapshot may take longer than receiving the next snapshot.
     /// </summary>
     public int Generation { get; }
 
-    /// <summary>True once verification has begun, from when the final directory may exist on disk.</summary>
+    /// <summary>True once verification has begun. From then on, the final directory may exist on disk.</summary>
     public bool IsFinishing { get; private set; }
 
     /// <summary>Acknowledges a repeated offer, whose earlier reply was lost.</summary>
@@ -69,7 +69,8 @@ internal sealed class SnapshotReceiver
             return;
         }
 
-        _pendingChunks.Enqueue(chunk with { Bytes = ByteArrays.Copy(chunk.Bytes.Span) }); // The frame is reused.
+        // The chunk is copied, because the frame's buffer is reused.
+        _pendingChunks.Enqueue(chunk with { Bytes = ByteArrays.Copy(chunk.Bytes.Span) });
         _enqueued += chunk.Bytes.Length;
         StartNextJob();
     }

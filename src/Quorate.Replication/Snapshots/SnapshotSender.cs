@@ -5,8 +5,9 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Streams the files of a checkpoint to one follower, with a sliding window of chunks (Raft paper, section 7). It
-/// begins with an offer, which lists the files. After a timeout it resumes from the last acknowledged byte, and after a
-/// long silence it gives up. The checkpoint pins the files, so compactions do not affect them.
+/// begins with an offer, which lists the files. After a timeout it resumes from the last acknowledged byte, and it
+/// fails if the follower does not reply for 30 election timeouts. The checkpoint pins the files, so compactions do not
+/// affect them.
 /// </summary>
 internal sealed class SnapshotSender
 {
@@ -50,7 +51,7 @@ internal sealed class SnapshotSender
 
     public bool IsClosed { get; private set; }
 
-    /// <summary>True if one of its files cannot be read.</summary>
+    /// <summary>True if one of the checkpoint's files cannot be read.</summary>
     public bool IsUnreadable { get; private set; }
 
     public LogPosition Position => _offer.Position;
@@ -59,15 +60,15 @@ internal sealed class SnapshotSender
     public SnapshotSendStatus Progress => new(_offer.Shard, _node, _acknowledged, _totalBytes, (_replica.Now - _startTick) * _replica.Config.TickMilliseconds);
 
     /// <summary>Handles a progress report of the receiver.</summary>
-    /// <returns>Null while the transfer continues; otherwise whether it succeeded.</returns>
+    /// <returns>Null while the transfer continues; otherwise true if the transfer succeeded.</returns>
     public bool? OnProgress(in SnapshotProgress progress)
     {
         _lastReplyTick = _replica.Now;
         if (progress.State != SnapshotState.Receiving) { return progress.State == SnapshotState.Installed; }
         if (!_isOfferAccepted)
         {
-            // This is the reply to an offer. The receiver may have restarted since an earlier one, so its offset may be
-            // lower.
+            // This is the reply to an offer. The receiver may have restarted since an earlier offer, so its offset may
+            // be lower.
             _isOfferAccepted = true;
             _acknowledged = Math.Clamp(progress.Offset, 0, _totalBytes);
             _next = _acknowledged;
@@ -80,7 +81,7 @@ internal sealed class SnapshotSender
     }
 
     /// <summary>Repeats the offer after a timeout, and resumes a rate-limited transfer.</summary>
-    /// <returns>False if the follower has been silent for too long, or a file is unreadable.</returns>
+    /// <returns>False if the follower has not replied for too long, or a file is unreadable.</returns>
     public bool Tick()
     {
         if (IsUnreadable) { return false; }
@@ -159,7 +160,7 @@ internal sealed class SnapshotSender
         {
             IsUnreadable = failure is CorruptFileException or DiskException { Fault: DiskFault.Failed };
             if (!IsUnreadable && !FileJob.IsTransient(failure)) { throw failure; }
-            return; // The tick tries again.
+            return; // A later tick retries the transfer.
         }
 
         if (_next == offset) { _next = offset + buffer.Length; }

@@ -15,10 +15,11 @@ internal sealed class SnapshotTransfers(
 {
     private const long ReserveBytes = 256L * 1024 * 1024;
 
-    private readonly List<SnapshotSender> _senders = []; // Invariant: at most one for each follower.
+    private readonly List<SnapshotSender> _senders = []; // Invariant: at most one sender for each follower.
     private SnapshotReceiver? _receiver;
 
-    // A complete snapshot while Raft decides on it. Invariant: its generation and its index are above those in use.
+    // A completely received snapshot, while Raft decides whether to accept it. Invariant: its generation and its index
+    // are higher than the replica's current generation and applied index.
     private (StorageEngine Engine, int Generation, LogPosition Position)? _received;
     private NodeId _receiverFrom;
     private ulong _lastOversizedStream; // The last stream that did not fit on the disk.
@@ -36,7 +37,7 @@ internal sealed class SnapshotTransfers(
 
     /// <summary>
     /// See <see cref="ShardLoop.MaySendSnapshotChunk"/>. The rate limit is ignored once the entries after the snapshot
-    /// approach their memory limit, because dropping them would restart the transfer.
+    /// approach their memory limit, because dropping those entries would restart the transfer.
     /// </summary>
     public bool MaySend(int bytes) =>
         (replica.LogBytes > loop.Config.ShardCatchUpLogBytes / 2 && loop.LogBytes > loop.Config.CatchUpLogBytes / 2)
@@ -98,8 +99,8 @@ internal sealed class SnapshotTransfers(
 
     /// <summary>
     /// The last entry that the log may drop. The entries after a snapshot are retained for the follower that is
-    /// receiving it or has just installed it, which would otherwise need another snapshot at once. This retention is
-    /// bounded, because the log is in memory.
+    /// receiving it or has just installed it, because that follower would otherwise need another snapshot at once. This
+    /// retention is bounded, because the log is in memory.
     /// </summary>
     public LogIndex MaxCompactableIndex
     {
@@ -125,7 +126,7 @@ internal sealed class SnapshotTransfers(
     /// <summary>Ticks the senders, and abandons the transfers that have failed or are obsolete.</summary>
     public void Tick()
     {
-        // A later leader has sent entries instead, so no other offer will replace this one.
+        // A later leader has sent entries instead, so no other offer will replace the offer that is being received.
         if (_receiver is { IsFinishing: false, Offer: var offer }
             && offer.Term < raft.Term && offer.Position.Index <= raft.Commit)
         {
@@ -164,7 +165,7 @@ internal sealed class SnapshotTransfers(
             LogIndex sent = sender.Position.Index;
             _catchUpFrom = loop.Now < _catchUpUntil ? LogIndex.Min(_catchUpFrom, sent) : sent;
 
-            // The longer the log is, the longer the follower takes.
+            // The longer the log is, the longer the follower needs to catch up.
             long backlogBytes = Math.Min(replica.LogBytes, loop.Config.CatchUpLogBytes);
             long catchUpTimeouts = backlogBytes / Math.Max(1, loop.Config.LogRetainBytes);
             _catchUpUntil = loop.Now + (Math.Max(10, catchUpTimeouts) * loop.Config.Raft.ElectionTicks);
@@ -193,7 +194,8 @@ internal sealed class SnapshotTransfers(
                 return;
             }
 
-            // That snapshot is complete. The leader repeats the new offer if necessary.
+            // The earlier snapshot has arrived completely, so it is not abandoned. The leader repeats the new offer if
+            // necessary.
             if (receiver.IsFinishing) { return; }
             Probes.SnapshotReplaced.Hit();
             AbandonReceiver();
@@ -202,8 +204,8 @@ internal sealed class SnapshotTransfers(
         if (replica.Gate.LacksSpace || !HasRoomFor(offer)) { return; }
         if (!replica.Gate.AdmitsSnapshot(offer.Position.Index)) { return; }
 
-        // Each attempt gets its own directory, because an abandoned offer may be repeated while its first files are
-        // still being deleted.
+        // Each attempt gets its own directory, because an abandoned offer may be repeated while the files of its first
+        // attempt are still being deleted.
         int generation = ++LastGeneration;
         _receiver = new(replica, this, offer, from, ReplicaStore.Incoming(replica.Directory, generation), generation);
         _receiverFrom = from;
@@ -292,7 +294,9 @@ internal sealed class SnapshotTransfers(
             ? membership
             : throw new CorruptFileException(replica.Directory, 0, "the received snapshot has no membership record");
 
-    /// <summary>Returns the received engine, which Raft has accepted, and stops sending the old one's files.</summary>
+    /// <summary>
+    /// Returns the received engine, which Raft has accepted, and stops sending the old engine's files.
+    /// </summary>
     public (StorageEngine Engine, int Generation) TakeReceived(LogPosition position)
     {
         Invariant.Holds(

@@ -36,8 +36,8 @@ internal sealed class GrowthReconciler(NodeCore node)
         if (_growing.Length + _converting.Count > 0) { node.RunInControlTurn(Advance); }
     }
 
-    // True if the first shard of a sharded keyspace has yet to be placed on all members. Until the first split has
-    // shrunk it, it keeps the replication factor of the unsharded keyspace.
+    // True if the first shard of a sharded keyspace has yet to be placed on all members. Until the first split has made
+    // that shard smaller, the shard keeps the replication factor of the unsharded keyspace.
     private bool NeedsAllMembers(Keyspace keyspace) =>
         keyspace.DataRole.HasSlots && node.Map.Placements?.Find(keyspace.Shard) is { ReplicationFactor: > 0 };
 
@@ -83,9 +83,9 @@ internal sealed class GrowthReconciler(NodeCore node)
         return mayContinue && GrowthRules.HasNoMoves(table, keyspace) ? GrowthStep.Advance : null;
     }
 
-    // A new replica receives the leader's files, so those should first be compacted to drop the rows that moved to the
-    // new shard. Under heavy load that may never finish, so the wait has a limit. Most of the space is freed at the
-    // start.
+    // A new replica receives the leader's files, so those files should first be compacted to drop the rows that moved
+    // to the new shard. Under heavy load the compaction may never finish, so the wait has a limit. Most of the space is
+    // freed early in the compaction.
     private bool IsReclaimFinished(Replica firstReplica)
     {
         if (firstReplica.Splits.RetainsChildRows) { return false; }

@@ -6,27 +6,28 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Splits a shard: the upper part of its hash slots moves to a new shard, the child. The parent keeps those rows (the
-/// child's half) until the child's voters have them, and then deletes (trims) them. The cluster's placement map
-/// requests a split. Its steps (prepare, split, trim) are host commands: internal commands in the parent's log. The
-/// decision to make or reject the split is part of the replicated state, so any leader can continue. See Splits.md.
+/// Splits a shard: the upper part of its hash slots moves to a new shard, the child. The parent keeps the rows of those
+/// slots (the child's half) until the child's voters have the rows, and then deletes (trims) them. The cluster's
+/// placement map requests a split. The steps of a split (prepare, split, trim) are host commands: internal commands in
+/// the parent's log. The decision to make or reject the split is part of the replicated state, so any leader can
+/// continue. See Splits.md.
 /// </summary>
 internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachine machine, ReplicaClock clock)
 {
     private const int BusyPressure = 400; // On the scale of write pressure, where throttling begins at 500.
 
-    // The last decision, or null. Invariant: it equals the record in the store. Another split replaces it only if that
-    // has a higher child id, and never before this one is trimmed or rejected.
+    // The last decision, or null. Invariant: this field equals the record in the store. Another split replaces the
+    // decision only if that split has a higher child id, and never before the earlier split is trimmed or rejected.
     private ShardSplit? _lastDecision;
 
-    // The tick since which only prepared transactions have delayed the split into that child. It is not replicated, so
-    // it may affect only what a leader proposes.
+    // The tick since which only prepared transactions have delayed the split into that child. This value is not
+    // replicated, so it may affect only what a leader proposes.
     private (ShardId Child, long Tick) _readySince;
 
     // The tick before which this leader proposes no further step of the conversion to a sharded keyspace.
     private long _nextConversionTick;
 
-    // The tick at which the state machine last reported that it cannot be split; null if it can.
+    // The tick at which the state machine last reported that the shard cannot be split; null if the shard can be split.
     private long? _foundIndivisibleTick;
 
     /// <summary>The child of the last split that was made or rejected.</summary>
@@ -36,8 +37,8 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     public bool RetainsChildRows => _lastDecision is { RetainsChildRows: true };
 
     /// <summary>
-    /// True while the parent's membership must not change, because no replica of the child is known to have its rows
-    /// yet. A quorum could otherwise leave with those rows. This lasts only until the child has a leader.
+    /// True while the parent's membership must not change, because no replica of the child is known to have the child's
+    /// rows yet. A quorum could otherwise leave with those rows. This lasts only until the child has a leader.
     /// </summary>
     public bool BlocksMembershipChanges => _lastDecision is { RetainsChildRows: true } split
         && loop.Keyspaces.Find(replica.Shard)?.SplitThatCreated(split.Child) is { Stage: SplitStage.Begun };
@@ -47,8 +48,8 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
 
     private StorageEngine Engine => replica.Engine;
 
-    // While a transaction is prepared here, a Split command only blocks new prepares. Proposing it is useless if they
-    // are blocked already, or if a prepared transaction is stuck.
+    // While a transaction is prepared in this shard, a Split command only blocks new prepares. Proposing the command is
+    // useless if new prepares are blocked already, or if a prepared transaction is stuck.
     private bool AwaitsTransactions =>
         machine.Transactions?.Counts is { Prepared: > 0 } counts && (counts.IsDraining || counts.Stale > 0);
 
@@ -56,7 +57,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     public void Load() => _lastDecision = ShardSplit.Read(Engine);
 
     /// <summary>
-    /// True if the slots from the map are still this shard's, and nothing shows that a split would fail.
+    /// True if the slots from the map still belong to this shard, and nothing shows that a split would fail.
     /// </summary>
     public bool MayPropose(SlotRange slots)
     {
@@ -72,8 +73,8 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     public bool HasSplitOff(ShardId child) => UntrimmedSplitInto(child) is not null;
 
     /// <summary>
-    /// True if this replica still has the child's rows: it has not applied the split yet, or has not trimmed them. Any
-    /// thread.
+    /// True if this replica still has the child's rows: it has not applied the split yet, or has not trimmed the rows.
+    /// Thread-safe.
     /// </summary>
     public bool HasRowsOf(ShardId child) => LastChild.Value < child.Value || HasSplitOff(child);
 
@@ -85,7 +86,9 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         UntrimmedSplitInto(child) is { } split && Engine.Flushed.Index >= split.Position.Index
         && replica is { IsBlank: false, IsHalted: false, IsTombstoned: false };
 
-    /// <summary>Opens the initial state of the child's replica on this node; null if it is not flushed yet.</summary>
+    /// <summary>
+    /// Opens the initial state of the child's replica on this node; null if the child's rows are not flushed yet.
+    /// </summary>
     public SplitChildState? OpenChildState(ShardId child) =>
         HasFlushedRowsOf(child)
             ? new(_lastDecision!, Engine.OpenCheckpoint(), Engine.OpenReadView(), replica.AppliedLevel)
@@ -103,7 +106,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
 
     /// <summary>
     /// Proposes the next step of a split that the map requests, if this replica leads. One step is in flight at a time,
-    /// and a later call finds its outcome in the state.
+    /// and a later call reads the step's outcome from the replicated state.
     /// </summary>
     /// <returns>The stage to report to the map, or null.</returns>
     public SplitStage? Advance(GroupSplit requested)
@@ -123,7 +126,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         if (!NeedsDecision(requested)) { return null; }
         if (splitter.ConvertedPercent < 100)
         {
-            ConvertRows(); // A recovery from quorum loss has cut the log in the middle of the conversion.
+            ConvertRows(); // A recovery from quorum loss has truncated the log in the middle of the conversion.
             return null;
         }
 
@@ -145,8 +148,8 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     }
 
     /// <summary>
-    /// Proposes the next step of the conversion to a sharded keyspace, unless one is in flight. Under write pressure it
-    /// proposes at most one per heartbeat interval, and none while disk space is short.
+    /// Proposes the next step of the conversion to a sharded keyspace, unless a step is in flight. Under write pressure
+    /// it proposes at most one step per heartbeat interval. It proposes no step while disk space is short.
     /// </summary>
     public void ConvertRows()
     {
@@ -195,15 +198,16 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         if (LastChild.Value > requested.Child.Shard.Value) { return false; } // This node's map is out of date.
         if (requested.Stage == SplitStage.Begun) { return true; }
 
-        // A recovery from quorum loss has cut the log before the split. The map already assumes the split, so it is
-        // repeated.
+        // A recovery from quorum loss has truncated the log before the split. The map already assumes the split, so the
+        // split is repeated.
         return replica.CanChangeMembers && !loop.View.LostMembers.Members.IsEmpty;
     }
 
     private ImmutableArray<ReplicaLocation> VotersFor(GroupSplit requested) =>
         requested.Stage == SplitStage.Begun ? requested.Voters : replica.Members.Voters;
 
-    // A keyspace has one split at a time, so a transaction that is stuck here would keep its other shards from growing.
+    // A keyspace has one split at a time, so a transaction that is stuck in this shard would keep the keyspace's other
+    // shards from being split.
     private bool IsOverdue(GroupSplit requested) => requested.Stage == SplitStage.Begun
         && machine.Transactions is { Counts.Prepared: > 0 }
         && loop.Now - _readySince.Tick > loop.Config.Placement?.CooldownTicks
@@ -237,8 +241,8 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         else { Decide(step, splitter, entry); }
     }
 
-    // The child's voters must be this shard's voters, because only they are sure to have its rows. A rejection is
-    // permanent, because the map may have dropped the split by the time it becomes possible.
+    // The child's voters must be this shard's voters, because only those voters are sure to have the child's rows. A
+    // rejection is permanent, because the map may have dropped the split by the time the split becomes possible.
     private void Decide(SplitStep step, ISplitMachine splitter, in CommittedCommand entry)
     {
         bool isPossible = MaySplit(splitter) && !replica.Membership.IsJoint

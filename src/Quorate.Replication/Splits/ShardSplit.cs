@@ -3,7 +3,7 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Whether a shard (the parent) made or rejected its last requested split. It is part of the replicated state.
+/// Whether a shard (the parent) made or rejected its last requested split. This record is part of the replicated state.
 /// Layout: format u8 (1) | state u8 | child varuint | first slot varuint | index varuint | term varuint | stamp u64 |
 /// shard clock varuint.
 /// </summary>
@@ -12,7 +12,9 @@ namespace Quorate.Replication;
 /// <param name="FirstSlot">The first of the hash slots that move to the new shard.</param>
 /// <param name="Position">The position of the split's entry. The new shard's log begins after it.</param>
 /// <param name="Stamp">The timestamp of that entry.</param>
-/// <param name="Clock">The shard's clock at that entry, at which the new shard's clock starts on every node.</param>
+/// <param name="Clock">
+/// The shard's clock at that entry. The new shard's clock starts at this value on every node.
+/// </param>
 internal sealed record ShardSplit(SplitState State, ShardId Child, int FirstSlot, LogPosition Position, HybridTime Stamp, long Clock)
 {
     private const byte Format = 1;
@@ -20,7 +22,7 @@ internal sealed record ShardSplit(SplitState State, ShardId Child, int FirstSlot
     /// <summary>True while replicas of the new shard may still have to be created from the parent's files.</summary>
     public bool RetainsChildRows => State == SplitState.Done;
 
-    /// <summary>Reads the decision from the store; null if there has been none.</summary>
+    /// <summary>Reads the decision from the store; null if the shard has never decided on a split.</summary>
     public static ShardSplit? Read(IStoreReader store)
     {
         if (!store.TryGet(HostRecords.SplitKey, out ReadOnlySpan<byte> record)) { return null; }
@@ -52,7 +54,7 @@ internal sealed record ShardSplit(SplitState State, ShardId Child, int FirstSlot
 internal enum SplitState : byte
 {
     /// <summary>
-    /// Rejected permanently: the split was abandoned, the voters differed, or the state is indivisible.
+    /// Rejected permanently: the split was abandoned, the voters differed, or the state machine cannot be split.
     /// </summary>
     Refused = 0,
 

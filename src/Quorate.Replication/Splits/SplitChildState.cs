@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// background job writes the files. See Splits.md.
 /// </summary>
 /// <param name="split">The parent's decision.</param>
-/// <param name="checkpoint">The parent's files, as of the split's entry or a later one.</param>
+/// <param name="checkpoint">The parent's files, as of the split's entry or a later entry.</param>
 /// <param name="view">A view of the parent, from which the records that belong to no slot are copied.</param>
 /// <param name="level">The highest feature level that the parent has applied.</param>
 internal sealed class SplitChildState(ShardSplit split, EngineCheckpoint checkpoint, IReadView view, int level)
@@ -19,7 +19,7 @@ internal sealed class SplitChildState(ShardSplit split, EngineCheckpoint checkpo
 
     /// <summary>
     /// Saves the parent's <see cref="HistoryEpoch"/> (which keeps ids unique after entries were lost) before a recovery
-    /// begins a new one, so that all replicas of the child start with the same epoch whenever they are created. An
+    /// begins a new epoch, so that all replicas of the child start with the same epoch whenever they are created. An
     /// empty record stands for the first epoch.
     /// </summary>
     public static void SaveEpoch(IStoreWriter store)
@@ -43,7 +43,8 @@ internal sealed class SplitChildState(ShardSplit split, EngineCheckpoint checkpo
         var splitter = (ISplitMachine)machine;
         string shardDirectory = ReplicaStore.DirectoryOf(descriptor.Shard);
 
-        // Removes a failed attempt as a whole, because its descriptor must not outlive its files.
+        // Deletes everything that a failed earlier attempt left, because that attempt's descriptor must not outlive its
+        // files.
         ReplicaStore.DeleteShard(disk, descriptor.Shard);
         string directory = ReplicaStore.Generation(shardDirectory, 1);
         checkpoint.LinkTo(directory, splitter.SlotStartKey(split.FirstSlot).Span,

@@ -10,14 +10,15 @@ namespace Quorate.Replication;
 /// shard) derives the next step from the map. All choices were fixed when the split began, and a shard applies each
 /// step once, so a stale map is harmless. The stages are <see cref="SplitStage.Begun"/>, <see cref="SplitStage.Made"/>
 /// (the child has a leader), <see cref="SplitStage.Held"/> (all its voters have the rows) and
-/// <see cref="SplitStage.Done"/> (the parent has deleted them). A forced recovery from quorum loss declares members
+/// <see cref="SplitStage.Done"/> (the parent has deleted the rows). A forced recovery from quorum loss declares members
 /// lost, and may roll back either the parent or the map.
 /// </summary>
 internal sealed class SplitReconciler(NodeCore node)
 {
     private ShardMap? _lastMap;
     private ImmutableArray<GroupSplit> _splits = []; // The splits in progress, usually none.
-    private int _leaderlessIntervals; // The heartbeat intervals for which a local new shard has had no leader.
+    // The number of heartbeat intervals for which a child on this node has had no leader.
+    private int _leaderlessIntervals;
     private bool _isReporting;
 
     /// <summary>Advances the splits once per heartbeat interval.</summary>
@@ -49,7 +50,7 @@ internal sealed class SplitReconciler(NodeCore node)
             || !parent.Splits.HasSplitOff(split.Child.Shard) || HasData(split.Child.Shard));
 
     // After a forced recovery, the map may be behind the parent, and then ignores a report of Done. A member sends one
-    // report at a time, so repeating that one would starve the child's reports.
+    // report at a time, so repeating the ignored report would starve the child's reports.
     private bool IsAheadOfMap(GroupSplit split, SplitStage reached) =>
         reached == SplitStage.Done && split.Stage < SplitStage.Held && !node.LostMembers.IsEmpty
         && node.Find(split.Child.Shard)?.Role == Role.Leader;
@@ -85,7 +86,7 @@ internal sealed class SplitReconciler(NodeCore node)
         _leaderlessIntervals = isChildLeaderless ? _leaderlessIntervals + 1 : 0;
     }
 
-    // Reports a stage to the map. The caller repeats that until the map shows the stage.
+    // Reports a stage to the map. The caller repeats the report until the map shows the stage.
     private void ReportStage(GroupSplit split, SplitStage stage)
     {
         if (_isReporting || node.Find(node.Map.MapShard) is not { } mapReplica) { return; }

@@ -4,7 +4,7 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>A committed entry that refers to chunks, the files that hold object data outside the log.</summary>
-/// <param name="Index">The entry.</param>
+/// <param name="Index">The entry's index.</param>
 /// <param name="Chunks">What <see cref="IChunkIndexMachine.WriteChunkReferences"/> wrote for its commands.</param>
 public sealed record HeldEntry(LogIndex Index, ReadOnlyMemory<byte> Chunks);
 
@@ -15,8 +15,8 @@ public sealed record HeldLog(ImmutableList<HeldEntry> Entries, LogIndex LastComm
 
 /// <summary>
 /// On a standby member, delays the entries and snapshots of an object index until the chunks (data files) that they
-/// refer to have been copied to the standby region. The protocol's front end (the door) checks for the chunks and
-/// releases the entries. Each property has one writer, the event loop or the door, and the other one polls it. See
+/// refer to have been copied to the standby region. The protocol server (the door) checks for the chunks and releases
+/// the entries. Each property has one writer, the event loop or the door, and the other side polls the property. See
 /// Standby.md.
 /// </summary>
 public sealed class ChunkGate
@@ -28,27 +28,30 @@ public sealed class ChunkGate
     /// <summary>The entries that wait.</summary>
     public HeldLog Held { get; private set; } = new([], LogIndex.Zero);
 
-    /// <summary>True if the replica accepts no more entries until it has applied some.</summary>
+    /// <summary>True if the replica accepts no more entries until it has applied some of the held entries.</summary>
     public bool IsFull { get; internal set; }
 
     /// <summary>The position of the snapshot that waits; zero if there is none.</summary>
     public LogIndex OfferedSnapshot { get; internal set; }
 
-    /// <summary>The index up to which the door has released entries. The replica applies all of them or none.</summary>
+    /// <summary>
+    /// The index up to which the door has released entries. The replica applies all of the released entries together.
+    /// </summary>
     public LogIndex Released { get; set; }
 
     /// <summary>The index up to which the door has released snapshots.</summary>
     public LogIndex ReleasedSnapshot { get; set; }
 
     /// <summary>
-    /// The index up to which the door has released entries even though their chunks were deleted before they arrived.
+    /// The index up to which the door has released entries even though their chunks were deleted before those chunks
+    /// reached the standby region.
     /// </summary>
     public LogIndex IncompleteUntil { get; set; }
 
     /// <summary>True if an entry or a snapshot waits for the door.</summary>
     public bool IsWaiting => !Held.Entries.IsEmpty || OfferedSnapshot > ReleasedSnapshot;
 
-    /// <summary>The last entry before those that wait; null if none waits.</summary>
+    /// <summary>The last entry before the first held entry; null if no entry is held.</summary>
     internal LogIndex? ApplyLimit => Held.Entries is [var first, ..] ? first.Index.Previous : null;
 
     /// <summary>Adds the next committed entry.</summary>
