@@ -1,6 +1,9 @@
 namespace Quorate.Replication;
 
-/// <summary>The data directory does not belong to this node. Nothing in it was changed.</summary>
+/// <summary>
+/// This node cannot use the data directory. For example, the directory belongs to another node, needs an encryption key
+/// that was not given, or has a format that this build does not support. Nothing in the directory was changed.
+/// </summary>
 public sealed class WrongDataDirectoryException : IOException
 {
     /// <summary>Creates the exception.</summary>

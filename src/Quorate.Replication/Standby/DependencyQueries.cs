@@ -2,13 +2,15 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>A query whether the replicas of a shard have applied a given transaction step or log index.</summary>
+/// <summary>
+/// A query that asks whether the replicas of a shard have applied a given transaction step or log index.
+/// </summary>
 internal readonly record struct DependencyQuery(ShardId Shard, ShardDependency Fact)
 {
     private static readonly LogIndex Unreachable = new(ulong.MaxValue);
 
     /// <summary>
-    /// True if a replica can confirm it only by completing a ReadIndex round that began after the query arrived.
+    /// True if a replica can confirm the query only by completing a ReadIndex round that began after the query arrived.
     /// </summary>
     public bool NeedsRead => Fact.Applied == Unreachable;
 
@@ -18,7 +20,7 @@ internal readonly record struct DependencyQuery(ShardId Shard, ShardDependency F
 }
 
 /// <summary>
-/// The type of a message about a <see cref="DependencyQuery"/>. The numbers are sent between members.
+/// The type of a message about a <see cref="DependencyQuery"/>. The numeric values are sent between members.
 /// </summary>
 internal enum QueryMessageType : byte
 {
@@ -29,22 +31,24 @@ internal enum QueryMessageType : byte
 
 /// <summary>
 /// A standby member (a non-voter for disaster recovery) applies a transaction step only after the steps that it depends
-/// on in other shards. This class queries other standby members about the shards that this one does not host, and
-/// replies to their queries. Both sides drop a query that is not repeated. It runs on the system loop. See Standby.md.
+/// on in other shards. This class queries other standby members about the shards that this member does not host, and
+/// replies to their queries. The sender and the receiver both drop a query that is not repeated. This class runs on the
+/// system loop. See Standby.md.
 /// </summary>
 internal sealed class DependencyQueries(NodeCore node)
 {
     private readonly Dictionary<DependencyQuery, SentQuery> _sent = [];
     private readonly Dictionary<(NodeId From, DependencyQuery Question), ReceivedQuery> _received = [];
 
-    /// <summary>The members that are asked in a takeover. This member's map may not list them all.</summary>
+    /// <summary>The members to query during a takeover. This member's map may not list all of them.</summary>
     public IReadOnlyList<NodeId> Survivors { get; set; } = [];
 
     private long Timeout => (long)node.Config.Raft.ElectionTicks * node.Config.TickMilliseconds;
 
     /// <summary>Sends or repeats a query.</summary>
     /// <param name="requester">
-    /// The shard whose <see cref="StandbyGate"/> needs the answer; default if <see cref="StandbyController"/> does.
+    /// The shard whose <see cref="StandbyGate"/> needs the answer; default if <see cref="StandbyController"/> needs the
+    /// answer.
     /// </param>
     /// <param name="query">The query.</param>
     public void SendQuery(ShardId requester, DependencyQuery query)
@@ -53,8 +57,8 @@ internal sealed class DependencyQueries(NodeCore node)
         sent.Requesters.Add(requester);
         sent.RepeatedAt = node.Milliseconds;
 
-        // If the cluster group itself waits, this member's map may be too old to list the shard's replicas, so all
-        // standby members are asked.
+        // If the requester is the cluster group itself, this member's map may be too old to list the shard's replicas,
+        // so all standby members are asked.
         StandbyLayout layout = node.Standby.Layout;
         IReadOnlyList<NodeId> members = node.View.IsSealing ? Survivors
             : requester == ShardId.Cluster ? layout.Members
@@ -169,8 +173,8 @@ internal sealed class DependencyQueries(NodeCore node)
     private sealed class ReceivedQuery(long readAfter)
     {
         /// <summary>
-        /// A replica that completes a ReadIndex round begun after this time has applied everything that the asker can
-        /// be waiting for.
+        /// A replica that completes a ReadIndex round begun after this time has applied everything that the querying
+        /// member can be waiting for.
         /// </summary>
         public long ReadAfter => readAfter;
 

@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Proposes the joint membership change of a planned switchover, in which the standby members become the voters of the
-/// cluster group and its voters become learners. See Standby.md.
+/// cluster group and that group's current voters become learners. See Standby.md.
 /// </summary>
 internal static class RegionSwitch
 {
@@ -14,7 +14,7 @@ internal static class RegionSwitch
     /// Proposes the change if a switchover was requested, and all members to be promoted have caught up.
     /// </summary>
     /// <param name="leader">The leader of the cluster group.</param>
-    /// <param name="table">The map.</param>
+    /// <param name="table">The placement map.</param>
     public static bool TryPropose(Replica leader, PlacementTable table)
     {
         ReplicaId[] demoted = [.. leader.Membership.Voters.Where(voter => RoleOf(voter) == StandbyRole.Demoting)];

@@ -3,9 +3,10 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Tracks the queries that one <see cref="StandbyGate"/> has sent to other standby members: whether their replicas have
-/// applied the transaction steps that its entries depend on. As an <see cref="IStandbyShards"/>, it reports every
-/// dependency as met and only collects the queries, so that many entries share one round trip.
+/// Tracks the queries that one <see cref="StandbyGate"/> has sent to other standby members. A query asks whether their
+/// replicas have applied a transaction step that one of the gate's entries depends on. As an
+/// <see cref="IStandbyShards"/>, this class reports every dependency as met and only collects the queries, so that many
+/// entries share one round trip.
 /// </summary>
 internal sealed class RemoteDependencies(ShardLoop loop, Replica replica) : IStandbyShards
 {
@@ -45,7 +46,7 @@ internal sealed class RemoteDependencies(ShardLoop loop, Replica replica) : ISta
         _unsent.Clear();
     }
 
-    /// <summary>Drops the queries of applied entries, and resends the unanswered ones.</summary>
+    /// <summary>Drops the queries of applied entries, and resends the unconfirmed queries.</summary>
     public void Resend()
     {
         foreach ((DependencyQuery query, (LogIndex neededBy, bool isConfirmed)) in _queries)

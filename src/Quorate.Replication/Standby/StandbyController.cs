@@ -4,14 +4,14 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Manages a standby member, which holds non-voting replicas for disaster recovery. It registers the role in the map,
-/// measures the replication lag, and verifies that the replicas are consistent across shards. For a takeover it seals
-/// them, which drops their unapplied entries. See Standby.md.
+/// Manages a standby member, which holds non-voting replicas for disaster recovery. It registers the member's standby
+/// role in the placement map, measures the replication lag, and verifies that the replicas are consistent across
+/// shards. For a takeover it seals the replicas, which drops their unapplied entries. See Standby.md.
 /// </summary>
 internal sealed class StandbyController(NodeCore node)
 {
-    // An idle replica spaces its ReadIndex rounds more than an election timeout apart, so that its shard can
-    // sleep. The interval appears as lag, so it spans fewer timeouts if those are long.
+    // An idle replica spaces its ReadIndex rounds more than an election timeout apart, so that its shard can sleep. The
+    // interval is reported as replication lag, so it spans fewer election timeouts if the election timeout is long.
     private const int MinIdleTimeouts = 2;
     private const int MaxIdleTimeouts = 5;
     private const long IdleMilliseconds = 5000;
@@ -41,8 +41,8 @@ internal sealed class StandbyController(NodeCore node)
 
     /// <inheritdoc cref="NodeCore.StandbyLag"/>
     /// <remarks>
-    /// The map shows the standby role before the member has recorded it and turned its gates on. The lag is unbounded
-    /// meanwhile.
+    /// The map shows the standby role before the member has persisted that role and enabled its
+    /// <see cref="StandbyGate"/> instances. The lag is unbounded meanwhile.
     /// </remarks>
     public TimeSpan? Lag => node.View.Standby != StandbyState.None ? AgeOf(_freshAt)
         : node.Map.IsStandby(Self) ? TimeSpan.MaxValue
@@ -77,10 +77,12 @@ internal sealed class StandbyController(NodeCore node)
     private IEnumerable<Replica> GatedReplicas =>
         Replicas.Where(static replica => replica is { Volume: null, IsUninitialized: false });
 
-    /// <summary>Reads the member's file, before its replicas open.</summary>
+    /// <summary>Reads the member's <see cref="StandbyFile"/>. It must be called before the replicas open.</summary>
     public void Open() => SetState(StandbyFile.Read(node.Files));
 
-    /// <summary>Registers or checks the member, twice per election timeout.</summary>
+    /// <summary>
+    /// Twice per election timeout, registers the member as a standby member, or updates its state and its lag.
+    /// </summary>
     public void Tick()
     {
         if (node.IsStopping || node.Now % Math.Max(1, node.Config.Raft.ElectionTicks / 2) != 0) { return; }
@@ -104,7 +106,9 @@ internal sealed class StandbyController(NodeCore node)
         }
     }
 
-    /// <summary>The state to report to a recovery. It needs a control turn (all data loops paused).</summary>
+    /// <summary>
+    /// Returns the state for the recovery report. It must run in a control turn (while all data loops are paused).
+    /// </summary>
     public StandbyState ReportedState() =>
         _file.State == StandbyState.Consistent
             && (_file.Generations != GenerationsHash() || Replicas.Any(IsHaltedOrVoting))
@@ -112,8 +116,8 @@ internal sealed class StandbyController(NodeCore node)
             : _file.State;
 
     /// <summary>
-    /// The status to report for a takeover; null unless the region distributes shards among its members. It needs a
-    /// control turn.
+    /// Returns the status to report for a takeover; null unless the region distributes shards among its members. It
+    /// must run in a control turn.
     /// </summary>
     public RegionReport? BuildRegionReport()
     {
@@ -125,7 +129,9 @@ internal sealed class StandbyController(NodeCore node)
             Shards.Any(shard => Layout.AssignedMembersOf(shard).Count < Layout.Members.Count), quiescentStateHash);
     }
 
-    /// <summary>Sends the progress of each replica to all members, for the planner. It needs a control turn.</summary>
+    /// <summary>
+    /// Sends the progress of each replica to all members, for the placement planner. It must run in a control turn.
+    /// </summary>
     public void ReportReplicas()
     {
         if (!IsDistributed || !node.Map.IsStandby(Self)) { return; }
@@ -145,7 +151,7 @@ internal sealed class StandbyController(NodeCore node)
     public void Confirm(DependencyQuery query) => _confirmed.Add(query);
 
     /// <summary>
-    /// Advances the timestamp in a replica's recovery report to the last time at which it was caught up.
+    /// Advances the timestamp in a replica's recovery report to the last time at which the replica was caught up.
     /// </summary>
     public RecoveryReplica WithFreshness(RecoveryReplica replica)
     {
@@ -156,10 +162,13 @@ internal sealed class StandbyController(NodeCore node)
             : replica;
     }
 
-    /// <summary>Drops all unapplied entries, unless some can still be applied. It needs a control turn.</summary>
+    /// <summary>
+    /// Drops the unapplied entries of all replicas, unless a replica can still apply an entry. It must run in a control
+    /// turn.
+    /// </summary>
     /// <param name="quiescentStateHash">
-    /// The <see cref="RegionReport.QuiescentStateHash"/> that the planner saw when no survivor could apply more;
-    /// otherwise 0.
+    /// The <see cref="RegionReport.QuiescentStateHash"/> that the planner saw when no survivor could apply more
+    /// entries; otherwise 0.
     /// </param>
     /// <param name="survivors">The members that take over.</param>
     public void Seal(ulong quiescentStateHash, IReadOnlyList<NodeId> survivors)
@@ -260,8 +269,8 @@ internal sealed class StandbyController(NodeCore node)
     private bool HasClusterRole(ReplicaRole part) =>
         node.Map.Members.Any(member => member.Node == Self && member.Role == part);
 
-    // The region is switched to distributing shards before this member registers, so that it is not assigned every
-    // shard.
+    // The region is switched to distributing shards before this member registers, so that the member is not assigned
+    // every shard.
     private void Register()
     {
         if (_isRegistering || node.Level < FeatureLevel.StandbyMembers || !HasClusterRole(ReplicaRole.Learner))
@@ -282,8 +291,8 @@ internal sealed class StandbyController(NodeCore node)
         // While the member replays the cluster group's log, the map may show an earlier role.
         if (node.Find(ShardId.Cluster) is { } mapReplica && mapReplica.Status() is var map && map.Applied >= map.Commit)
         {
-            // Stay sealed until the recovery ends, because the planner recognizes a takeover by that state. It would
-            // otherwise count the child of an unfinished split as lost.
+            // Stay sealed until the recovery ends, because the planner recognizes a takeover by that state. The planner
+            // would otherwise count the child of an unfinished split as lost.
             if (_file.State == StandbyState.Sealed && (MapListsLostMember() || HasBegunSplit())) { return; }
             bool isLeftOut = _file.State == StandbyState.Sealed && mapReplica.Peers.HasLeaderContact;
             if (HasClusterRole(ReplicaRole.Voter)) { SaveState(default); }
@@ -313,13 +322,13 @@ internal sealed class StandbyController(NodeCore node)
                 bool isRemote = IsDistributed && !node.Map.ShouldHost(Self, shard);
                 next[shard] = isRemote ? (Never, LogIndex.Zero) : (freshAt, applied);
                 if (isRemote) { continue; }
-                // Its creation may be waiting for a split that a snapshot has skipped.
+                // The replica's creation may be waiting for a split that a snapshot has skipped.
                 node.Reconciler.ScheduleComparison(shard);
                 continue;
             }
 
-            // A leader wakes its replicas before it writes, so a sleeping one is up to date as of the last frame from
-            // the leader's node.
+            // A leader wakes its replicas before it writes, so a sleeping replica is up to date as of the last frame
+            // from the leader's node.
             long? provenAt = replica.IsAsleep
                 ? now - node.SystemLoop.Liveness.SilenceOf(replica.NodeOf(replica.Leader))
                 : replica.LastServedRound?.RequestedAt;
@@ -337,8 +346,8 @@ internal sealed class StandbyController(NodeCore node)
             .Min(static entry => entry.Value.FreshAt);
     }
 
-    // Returns true if the replicas are consistent across shards. A snapshot bypasses the dependency check, so after one
-    // the member is consistent only once every shard has caught up with its leader.
+    // Returns true if the replicas are consistent across shards. A snapshot bypasses the dependency check, so after a
+    // snapshot the member is consistent only once every shard has caught up with its leader.
     private bool Verify(ShardId[] shards)
     {
         var consistent = new StandbyFile(StandbyState.Consistent, GenerationsHash())
@@ -356,7 +365,7 @@ internal sealed class StandbyController(NodeCore node)
         return _file == consistent;
     }
 
-    // If the shard is on other members, this also asks them.
+    // If only other members hold the shard, this method also sends them a catch-up query.
     private bool HasCaughtUp(ShardId shard)
     {
         Replica? local = node.Find(shard);

@@ -4,8 +4,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The state of a standby member, which holds non-voting replicas for disaster recovery. The numbers are stored and
-/// sent between members.
+/// The state of a standby member, which holds non-voting replicas for disaster recovery. The numeric values are
+/// persisted and sent between members.
 /// </summary>
 internal enum StandbyState : byte
 {
@@ -29,7 +29,7 @@ internal enum StandbyState : byte
 /// <summary>The file "standby", which only a standby member has. It is read before the map is replayed.</summary>
 /// <param name="State">The state.</param>
 /// <param name="Generations">
-/// A hash of the replicas' engine generations, which changes when one installs a snapshot.
+/// A hash of the replicas' engine generations, which changes when a replica installs a snapshot.
 /// <see cref="StandbyState.Consistent"/> holds only while the hash matches, so a snapshot can be installed without
 /// first rewriting this file.
 /// </param>
@@ -40,11 +40,11 @@ internal readonly record struct StandbyFile(StandbyState State, ulong Generation
 
     /// <summary>
     /// The generation hashes of the replicas that are known to be consistent with the other shards, separated by
-    /// spaces. It is used only if the region distributes shards among its members.
+    /// spaces. This property is used only if the region distributes shards among its members.
     /// </summary>
     public string Verified { get => field ?? ""; init => field = value.Length == 0 ? null : value; }
 
-    /// <summary>Reads the file. If it is damaged, the member verifies its replicas again.</summary>
+    /// <summary>Reads the file. If the file is corrupt, the member verifies its replicas again.</summary>
     public static StandbyFile Read(IFileSystem files)
     {
         if (!files.Exists(FileName)) { return default; }

@@ -6,32 +6,36 @@ namespace Quorate.Replication;
 /// <summary>
 /// Makes a standby member (a non-voting member for disaster recovery) apply entries in dependency order across shards,
 /// so that a takeover keeps transactions atomic. A committed entry waits until the standby region has applied the
-/// entries of other shards that it depends on. On any other member, every entry passes. See Standby.md.
+/// entries of other shards that it depends on. On any other member, the gate admits every entry. See Standby.md.
 /// </summary>
 /// <param name="loop">The replica's loop.</param>
 /// <param name="replica">The replica.</param>
-/// <param name="raft">Its Raft core.</param>
-/// <param name="committed">Its entries that wait to be applied.</param>
+/// <param name="raft">The replica's Raft core.</param>
+/// <param name="committed">The replica's committed entries that wait to be applied.</param>
 internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft, Queue<LogEntry> committed)
     : IStandbyShards
 {
     // The number of election timeouts for which an entry of the placement map waits for the data of a split's child.
     private const int SplitTimeouts = 10;
 
-    // The number of entries that share a round trip to the other members.
+    // The number of entries whose dependency queries are sent to the other members in one round trip.
     private const int EntriesPerQuery = 64;
 
     private readonly RemoteDependencies _remote = new(loop, replica);
 
-    // The last entry that the gate checked and admitted, and the last earlier one that was applied without that check.
+    // The last entry that the gate checked and admitted, and the last earlier entry that was applied without that
+    // check.
     private (LogIndex Last, LogIndex Skipped) _checkedRange;
-    private LogIndex _lastEnqueued; // The last entry that was enqueued.
+    private LogIndex _lastEnqueued;
     private LogIndex _savedCommit = raft.Commit; // The commit index on the disk.
     private LogIndex _admitted; // Entries up to this index pass without a further check.
-    private (LogIndex Through, long Since) _wait; // These entries were committed before that time.
+    // The entries up to Through were committed before the time Since, at which the current wait began.
+    private (LogIndex Through, long Since) _wait;
     private long _queuedBytes; // Counted from the moment at which the queue was last empty.
     private long _admittedBytes;
-    private (LogIndex Through, long Since) _offered; // Snapshots up to this index were offered by that time.
+
+    // Snapshots up to the index Through had been offered by the time Since.
+    private (LogIndex Through, long Since) _offered;
     private bool _isSaving;
 
     /// <summary>
@@ -51,13 +55,15 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     public LogIndex LastUnchecked => replica.Applied > _checkedRange.Last ? replica.Applied : _checkedRange.Skipped;
 
     /// <summary>
-    /// True if the replica applied entries before the gate was on, and their commit index is not on disk yet. A restart
-    /// might not replay them.
+    /// True if the replica applied entries before the gate was enabled, and their commit index is not on disk yet. A
+    /// restart might not replay those entries.
     /// </summary>
     public bool HasUnsavedCommit =>
         IsEnabled && !replica.IsHalted && replica.Applied > LogIndex.Max(_savedCommit, replica.Engine.Flushed.Index);
 
-    /// <summary>What the next entry needs from other members, as of the last attempt to apply it.</summary>
+    /// <summary>
+    /// The query that other members must confirm for the next entry, as of the last attempt to apply that entry.
+    /// </summary>
     public DependencyQuery? PendingQuery { get => committed.Count > 0 && IsEnabled ? field : null; private set; }
 
     /// <summary>
@@ -74,7 +80,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// </summary>
     public bool IsBlocked { get; private set; }
 
-    /// <summary>True if the replica must accept no more entries. The leader repeats them or sends a snapshot.</summary>
+    /// <summary>True if the replica must accept no more entries. The leader resends them or sends a snapshot.</summary>
     public bool IsFull => LacksSpace || (IsOverdue && _queuedBytes - _admittedBytes > loop.Config.LogRetainBytes);
 
     /// <summary>
@@ -82,7 +88,9 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// </summary>
     public bool LacksSpace => loop.View.DiskNearlyFull && IsEnabled && replica.Shard != ShardId.Cluster;
 
-    /// <summary>True if the replica needs a snapshot, and <see cref="AdmitsSnapshot"/> has delayed it.</summary>
+    /// <summary>
+    /// True if the replica needs a snapshot, and <see cref="AdmitsSnapshot"/> has delayed that snapshot.
+    /// </summary>
     public bool DelaysSnapshot { get; private set; }
 
     /// <summary>True if an entry has waited for another shard for longer than an election timeout.</summary>
@@ -98,8 +106,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
 
     private long Timeout => (long)loop.Config.Raft.ElectionTicks * loop.Config.TickMilliseconds;
 
-    // True if this consistent member is to hold an index shard that only some standby members hold. Even an empty
-    // replica must then wait for chunks, because a takeover may already rely on this member.
+    // True if this consistent member is assigned an object index shard that only some standby members hold. Even an
+    // empty replica must then wait for chunks, because a takeover may already rely on this member.
     private bool JoinsDistributedIndex => loop.View.Standby == StandbyState.Consistent
         && loop.Map.Placements is { DistributesStandby: true } map
         && map.Find(replica.Shard) is { ReplicationFactor: > 0 } placed
@@ -110,8 +118,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     private LogIndex MaxSavableCommit => Chunks?.ApplyLimit ?? _lastEnqueued;
 
     /// <summary>
-    /// Returns the hard state to persist. A restart applies all entries up to its commit index, so that index is
-    /// capped.
+    /// Returns the hard state to persist. A restart applies all entries up to the persisted commit index, so that index
+    /// is capped below any entry that waits for chunks.
     /// </summary>
     public HardState ToSave(HardState state)
     {
@@ -153,8 +161,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// <summary>
     /// True if a snapshot may replace the replica's files. The snapshot may lack slots that splits have moved to child
     /// shards, so those children must have their data first. A linearizable read of the map after the offer reveals all
-    /// such splits. An empty child also waits until the map gives it its slots, because until then a takeover leaves
-    /// them to the parent.
+    /// such splits. An empty child also waits until the map assigns the child its slots, because until then a takeover
+    /// leaves those slots with the parent.
     /// </summary>
     public bool AdmitsSnapshot(LogIndex index)
     {
@@ -168,7 +176,8 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         GroupSplit? origin = loop.Keyspaces.Find(replica.Shard)?.SplitThatCreated(replica.Shard);
 
         // An empty child shard waits too, because its parent may hold the only rows of shards that were split from the
-        // child. So does an unsharded keyspace, which may have been sharded since this member's version of the map.
+        // child. An unsharded keyspace also waits, because it may have been sharded since this member's version of the
+        // map.
         bool hasSlots = IsEnabled && (!replica.IsUninitialized || origin is not null)
             && replica.Machine is ISplitMachine
             && loop.Keyspaces.Find(replica.Shard) is { IsSharded: true } or { HasOneShard: true };
@@ -184,7 +193,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// </summary>
     public void MarkCheckedByParent() => _checkedRange = (replica.Applied, LogIndex.Zero);
 
-    /// <summary>Records that enough other members have applied the step in question.</summary>
+    /// <summary>Records that enough other members have confirmed the query.</summary>
     public void Confirm(DependencyQuery query)
     {
         _remote.Confirm(query);
@@ -238,7 +247,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         LogBatch batch = replica.WalLane.OpenBatch;
         if (dropped > 0)
         {
-            // Writing an entry again drops all later ones from the log.
+            // Writing an entry again drops all later entries from the log.
             LogEntry? last = raft.DropUnapplied();
             batch.Records.AddHardState(replica.Shard, new(raft.Term, raft.Vote, applied.Index));
             if (applied.Index > replica.Engine.Flushed.Index) { batch.Records.AddEntry(replica.Shard, last!.Value); }
@@ -290,15 +299,16 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         }
         catch (Exception failure) when (failure is ObjectDisposedException or CorruptFileException or DiskException)
         {
-            return false; // A snapshot has replaced its files, or its own reads will report the failure.
+            // Either a snapshot has replaced the replica's files, or the replica's own reads will report the failure.
+            return false;
         }
     }
 
     private static ChunkGate? ChunkGateOf(Replica owner) =>
         owner.Machine is IChunkIndexMachine index ? new(index) : null;
 
-    // An entry is applied only once its commit index is on disk. A restart must replay at least as far, because other
-    // shards may have relied on the entry.
+    // An entry is applied only once a commit index that covers it is on disk. A restart must replay at least as far,
+    // because other shards may have relied on the entry.
     private bool IsSaved(in LogEntry entry)
     {
         if (!_isSaving && MaxSavableCommit > _savedCommit) { Save(MaxSavableCommit); }
@@ -383,12 +393,12 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
                 return true;
             }
 
-            // A delayed snapshot waits for the map, so the map must not wait for it.
+            // A delayed snapshot waits for the map, so the map must not wait for that snapshot.
             Replica? awaited = loop.Peek(reported.Child) ?? loop.Peek(split.Parent);
             if (awaited?.Gate.DelaysSnapshot == true) { return true; }
 
             // Stop waiting after a timeout, because a later entry of the map may delete this keyspace, or delete
-            // another one to make space for the child.
+            // another keyspace to make space for the child.
             return index <= _wait.Through
                 && loop.Milliseconds - _wait.Since > SplitTimeouts * Timeout && replica.Peers.HasLeaderContact;
         }

@@ -3,19 +3,19 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>The progress of a replica in the standby region. The numbers are sent between members.</summary>
+/// <summary>The progress of a replica in the standby region. The numeric values are sent between members.</summary>
 internal enum StandbyReplicaStage : byte
 {
-    /// <summary>It has had no data for some time, so nothing relies on it.</summary>
+    /// <summary>The replica had no data at the previous report and still has none, so nothing relies on it.</summary>
     Empty = 0,
 
-    /// <summary>It lacks its first snapshot, or its files.</summary>
+    /// <summary>The replica has not received its first snapshot, or (for a volume) its files.</summary>
     Copying = 1,
 
-    /// <summary>It has data, but lags or is not yet known to be consistent with the other shards.</summary>
+    /// <summary>The replica has data, but lags or is not yet known to be consistent with the other shards.</summary>
     HasData = 2,
 
-    /// <summary>It has caught up, and can replace another replica.</summary>
+    /// <summary>The replica has caught up, and can replace another replica.</summary>
     CaughtUp = 3,
 }
 
@@ -24,8 +24,8 @@ internal readonly record struct StandbyReplicaStatus(LogIndex DesiredAt, Standby
 
 /// <summary>
 /// Places the replicas of the standby region (the non-voting members for disaster recovery). It runs
-/// <see cref="PlacementPlan"/> as if the standby members were the whole cluster. A move takes two steps: one adds a
-/// replica, and a later one drops the surplus replica. See Standby.md.
+/// <see cref="PlacementPlan"/> as if the standby members were the whole cluster. A move takes two steps: the first step
+/// adds a replica, and a later step drops the surplus replica. See Standby.md.
 /// </summary>
 internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts> nodes, KeyspaceList keyspaces)
 {
@@ -49,8 +49,8 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         PlacementTable region = shards.Aggregate(PlacementTable.Empty, static (all, item) => all.With(item));
         var draft = new PlanDraft(region, members, limits);
 
-        // Surplus replicas on lost or full members are dropped here, because the general planner might choose another
-        // one.
+        // Surplus replicas on members that are lost or out of disk space are dropped here, because the general planner
+        // might choose to drop a different replica.
         IEnumerable<PlacementStep> drops =
             from shard in shards.Where(shard => HasSurplus(shard) && MayChange(shard.Shard))
             from host in PlanDraft.HostsOf(shard)
@@ -79,8 +79,8 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
     }
 
     // Moves a replica off a member that holds every shard. The general planner tolerates an imbalance of two replicas,
-    // so with few shards all would stay on the first members. The target remains less loaded than the source, so
-    // dropping the surplus replica does not undo the move.
+    // so with few shards all replicas would stay on the first members. The target remains less loaded than the source,
+    // so dropping the surplus replica does not undo the move.
     private static IEnumerable<PlacementStep> RelieveMembersWithAllShards(PlanDraft draft) =>
         from source in draft.Nodes.Select(static member => member.Node)
         where draft.Shards.All(shard => shard.DesiredOn(source) is not null)
@@ -96,8 +96,8 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
 
     private static bool HasSurplus(ShardPlacements shard) => shard.Desired.Length > shard.ReplicationFactor;
 
-    // Presents a standby member to the planner as a full member. Its replicas count with their final size, even while
-    // they are being copied.
+    // Presents a standby member to the planner as a full (voting) member. Its replicas count with their final size,
+    // even while they are being copied.
     private static NodeFacts AsFullMember(
         NodeFacts member, ShardPlacements[] shards, Dictionary<ShardId, ReplicaLoad> sizes)
     {
@@ -120,7 +120,7 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
     }
 
     // Presents a shard to the planner with only its standby replicas. To keep the planner from changing a shard, its
-    // reported members are made to differ from the desired ones.
+    // reported members are made to differ from its desired members.
     private ShardPlacements AsRegionShard(ShardPlacements shard)
     {
         ImmutableArray<Placement> desired =
@@ -144,8 +144,8 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
     private bool MayChange(ShardId id) => table.Find(id) is { } shard && shard.Desired.SequenceEqual(shard.Members)
         && !(keyspaces.Find(id)?.ActiveSplit is { } split && (split.Parent == id || split.Child.Shard == id));
 
-    // A replica on a lost or full member may be dropped once the others have data, because it may keep them from
-    // catching up.
+    // A replica on a member that is lost or refuses writes may be dropped once the other replicas have data, because
+    // that replica may keep them from catching up.
     private bool MayDrop(ShardPlacements shard, NodeId host)
     {
         NodeId[] others = [.. PlanDraft.HostsOf(shard).Where(other => other != host)];

@@ -12,15 +12,15 @@ internal sealed record RegionShard(ShardId Shard, int Replicas)
     public LogIndex Applied { get; init; }
 
     /// <summary>
-    /// True if the replica is known to be consistent with the other shards: all of them have caught up since its last
-    /// snapshot.
+    /// True if the replica is known to be consistent with the other shards: all shards have caught up since this
+    /// replica's last snapshot.
     /// </summary>
     public bool IsVerified { get; init; }
 
     /// <summary>
-    /// The last index that was applied without the dependency check of <see cref="StandbyGate"/>, as in a snapshot. It
-    /// is zero if there is none, or if the replica is verified. A replica that is halted, or whose shard has voters in
-    /// the standby region, reports its last log index.
+    /// The last index that was applied without the dependency check of <see cref="StandbyGate"/>, for example as part
+    /// of a snapshot. It is zero if there is no such index, or if the replica is verified. A replica that is halted, or
+    /// whose shard has voters in the standby region, reports its last log index.
     /// </summary>
     public LogIndex LastUnchecked { get; init; }
 
@@ -37,12 +37,12 @@ internal sealed record RegionShard(ShardId Shard, int Replicas)
 /// <summary>
 /// A standby member's recovery status, reported only if the region distributes shards among its members.
 /// </summary>
-/// <param name="Shards">All shards that its map lists, or that it holds.</param>
-/// <param name="FullMembers">The members outside the standby region, according to its map.</param>
+/// <param name="Shards">All shards that the member's map lists, or that the member holds.</param>
+/// <param name="FullMembers">The members outside the standby region, according to the member's map.</param>
 /// <param name="HasPartialMembers">True if some standby member is assigned only some of the shards.</param>
 /// <param name="QuiescentStateHash">
-/// A checksum of its replicas' applied indexes. It is 0 before a takeover asks the member to drop its unapplied
-/// entries, and while a replica can still apply more.
+/// A checksum of the applied indexes of the member's replicas. It is 0 before a takeover asks the member to drop its
+/// unapplied entries, and while a replica can still apply more entries.
 /// </param>
 internal sealed record RegionReport(
     ImmutableArray<RegionShard> Shards, ImmutableArray<NodeId> FullMembers, bool HasPartialMembers,
@@ -66,7 +66,9 @@ internal sealed class TakeoverRules(RecoveryReport[] reports, RegionReport newes
         ? region.QuiescentStateHash != 0 && region.Shards.All(shard => IsFinal(shard.Awaited))
         : report.Standby == StandbyState.Sealed);
 
-    /// <summary>Returns why the shard could break transaction atomicity after a takeover; null if it cannot.</summary>
+    /// <summary>
+    /// Returns why the shard could break transaction atomicity after a takeover; null if there is no such risk.
+    /// </summary>
     public string? AtomicityRisk(SurvivingShard shard)
     {
         if (shard.Mapped.KeepsFiles || shard.Mapped.IsRedundant || shard.MostUpToDate is null) { return null; }
@@ -87,8 +89,8 @@ internal sealed class TakeoverRules(RecoveryReport[] reports, RegionReport newes
             return "was catching up";
         }
 
-        // A member that holds the shard checks dependencies only against its own replica. If all survivors do, lost
-        // replicas do not matter.
+        // A member that holds the shard checks dependencies only against its own replica. If all survivors hold the
+        // shard, lost replicas do not matter.
         bool isEverywhere = states.Count(static item => item.IsVerified) == reports.Length;
         return isEverywhere || shard.Shard == ShardId.Cluster ? null : RiskFromLostReplicas(shard, states);
     }

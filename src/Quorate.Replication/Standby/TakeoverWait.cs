@@ -9,14 +9,14 @@ namespace Quorate.Replication;
 internal sealed class TakeoverWait(NodeCore node)
 {
     private bool _isRuledOut;
-    private LogIndex _changedAt; // The entry that last changed the standby members; zero once it is flushed.
+    private LogIndex _changedAt; // The entry that last changed the standby members; zero once that entry is flushed.
 
     /// <summary>True while a takeover cannot be ruled out. Any one standby member can take over alone.</summary>
     public bool IsPending => !_isRuledOut && !node.Map.IsStandby(node.Config.Node)
         && StandbysOf(node.Map).Any(member => !node.IsLive(member) && !node.LostMembers.Contains(member));
 
     // True if this member can tell others that no takeover has happened. A member whose map lists no standby members
-    // has not waited for them, so it cannot.
+    // has not waited for any standby member, so it cannot rule out a takeover.
     private bool CanRuleOutTakeover => !node.IsCampaignBlocked && !node.IsStopping
         && !node.Map.IsStandby(node.Config.Node)
         && StandbysOf(node.Map).Any();
@@ -24,7 +24,9 @@ internal sealed class TakeoverWait(NodeCore node)
     /// <summary>Ends the wait, because a running full member or the operator has ruled out a takeover.</summary>
     public void RuleOutTakeover() => _isRuledOut = true;
 
-    /// <summary>Queries all members, including those that have replied, because old replies prove nothing.</summary>
+    /// <summary>
+    /// Queries all members, including the members that have already replied, because old replies prove nothing.
+    /// </summary>
     public void QueryMembers()
     {
         foreach (Placement member in node.Map.Members.Where(member => member.Node != node.Config.Node))
@@ -35,7 +37,7 @@ internal sealed class TakeoverWait(NodeCore node)
         }
     }
 
-    /// <summary>Answers a member that waits, if this one can rule out a takeover.</summary>
+    /// <summary>Answers a waiting member, if this member can rule out a takeover.</summary>
     public void ReplyTo(NodeId member)
     {
         if (CanRuleOutTakeover) { PeerFrame.AddTakeoverCheck(node.FrameTo(member), isRequest: false); }
@@ -49,8 +51,8 @@ internal sealed class TakeoverWait(NodeCore node)
     }
 
     /// <summary>
-    /// Flushes the cluster group after a change of the standby members, because a restarting member must know them
-    /// before it replays the log.
+    /// Flushes the cluster group after a change of the standby members, because a restarting member must know the
+    /// standby members before it replays the log.
     /// </summary>
     public void Tick()
     {

@@ -3,8 +3,8 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The wall-clock time on which the voting members of the cluster agree, found by polling their clocks. It is correct
-/// while a majority of those clocks is, whatever this member's own clock shows. See Time.md.
+/// The wall-clock time on which the voting members of the cluster agree, found by polling their clocks. The agreed time
+/// is correct while a majority of those clocks is correct, whatever this member's own clock shows. See Time.md.
 /// </summary>
 /// <remarks>
 /// Each clock is stored as its <em>base</em>: its Unix time minus this member's monotonic time, in milliseconds. A base
@@ -12,7 +12,7 @@ namespace Quorate.Replication;
 /// </remarks>
 public sealed class AgreedClock
 {
-    private const long ToleranceMilliseconds = 100; // Clocks that differ by less agree.
+    private const long ToleranceMilliseconds = 100; // Two clocks agree if they differ by at most this much.
     private const int DriftPerMille = 1;
 
     private readonly IClockEnvironment _node;
@@ -25,7 +25,8 @@ public sealed class AgreedClock
     private long _wall;
     private long _base = long.MinValue;
 
-    // A starting member waits one timeout for a majority, and up to five more while a reachable voter has not answered.
+    // A starting member waits one timeout for a majority, and up to five more timeouts while a reachable voter has not
+    // answered.
     private int _startupTicksLeft;
     private int _answerTicksLeft;
     private long? _lastStamp;
@@ -37,12 +38,12 @@ public sealed class AgreedClock
         (_startupTicksLeft, _answerTicksLeft) = (timeoutTicks, 5 * timeoutTicks);
     }
 
-    /// <summary>How far this member's wall clock is ahead of the agreed time, in milliseconds. Any thread.</summary>
+    /// <summary>How far this member's wall clock is ahead of the agreed time, in milliseconds. Thread-safe.</summary>
     public long Offset { get; private set; }
 
     /// <summary>
     /// The latest Unix time in milliseconds that a majority of the voters' clocks has recently reached; 0 if too few
-    /// have answered. Use it for decisions that must never be early. Any thread.
+    /// voters have answered. Use it for decisions that must never be early. Thread-safe.
     /// </summary>
     public long MajorityReachedTime { get; private set; }
 
@@ -56,11 +57,11 @@ public sealed class AgreedClock
     internal bool IsConfirmed { get; private set; }
 
     /// <summary>
-    /// True while the first answers to its polls may still arrive. A leader appends no commands meanwhile.
+    /// True while the first answers to this member's polls may still arrive. A leader appends no commands meanwhile.
     /// </summary>
     internal bool IsStarting => !IsConfirmed && (_startupTicksLeft > 0 || ExpectsAnswer);
 
-    /// <summary>What the event loops need to timestamp entries.</summary>
+    /// <summary>The state that the event loops need to timestamp entries.</summary>
     internal ClockState State => new(_ticks == 0 ? null : _base, IsConfirmed, IsStarting);
 
     private bool ExpectsAnswer =>
@@ -72,7 +73,7 @@ public sealed class AgreedClock
 
     private long LocalBase => _wall - _monotonic;
 
-    /// <summary>The agreed Unix time at a monotonic time; null before the first tick. Any thread.</summary>
+    /// <summary>The agreed Unix time at a monotonic time; null before the first tick. Thread-safe.</summary>
     public long? At(long monotonic) => _base is not long.MinValue and var known ? monotonic + known : null;
 
     /// <summary>Records this member's clocks, polls the voters if that is due, and computes the agreed time.</summary>
@@ -90,7 +91,7 @@ public sealed class AgreedClock
             return;
         }
 
-        // If this clock has jumped, the others may have jumped with it.
+        // If this member's clock has jumped, the other clocks may have jumped too, so they are polled at once.
         int period = Math.Max(1, _timeoutTicks / (IsConfirmed ? 2 : 10));
         if (!_hasPolled || hasJumped || _ticks % period == 0) { PollVoters(); }
         if (_startupTicksLeft > 0) { _startupTicksLeft--; }
@@ -108,14 +109,15 @@ public sealed class AgreedClock
         long roundTrip = _monotonic - answer.PolledAt;
         if (!_voters.Contains(from) || roundTrip < 0 || roundTrip > MaxAge) { return; }
 
-        // The voter has read its clock between the poll and now. Both members know the time only to a tick.
+        // The voter has read its clock between the poll and now. Both members know the time only to within one tick.
         long low = answer.Wall - _monotonic - _tickMilliseconds - 1;
         long high = answer.Wall - answer.PolledAt + _tickMilliseconds + 1;
         if (_readings.TryGetValue(from, out Reading old))
         {
             if (answer.PolledAt < old.Answer.PolledAt) { return; }
 
-            // A slow answer must not widen the bounds from a fast one, unless the clock has moved since.
+            // A slow answer must not widen the bounds from an earlier fast answer, unless the voter's clock has jumped
+            // since that answer.
             long drift = 1 + ((_monotonic - old.ReceivedAt) * DriftPerMille / 1000);
             (long narrowedLow, long narrowedHigh) = (Math.Max(low, old.Low - drift), Math.Min(high, old.High + drift));
             if (narrowedLow <= narrowedHigh) { (low, high) = (narrowedLow, narrowedHigh); }
@@ -162,7 +164,7 @@ public sealed class AgreedClock
         wallTimes[..readingCount].Sort();
         MajorityReachedTime = Math.Max(0, wallTimes[readingCount - Majority]);
 
-        // A majority is at or after the first bound, and a majority is at or before the second.
+        // A majority of the clocks is at or after the low bound, and a majority is at or before the high bound.
         (long low, long high) = (lows[readingCount - Majority], highs[Majority - 1]);
         if (lows[Majority - 1] - highs[readingCount - Majority] <= ToleranceMilliseconds)
         {
@@ -179,7 +181,8 @@ public sealed class AgreedClock
         voter == _node.Self ? new Reading(LocalBase, LocalBase, new(0, _wall, null), _monotonic)
         : _readings.TryGetValue(voter, out Reading reading) ? reading : null;
 
-    // Without a majority that agrees, the last agreed time keeps running: this member's, or else a voter's.
+    // Without a majority that agrees, the last agreed time keeps advancing. This member's last agreed time is used, or
+    // else the agreed time that a voter has reported.
     private long? LastAgreedBase(long low, long high)
     {
         if (IsConfirmed) { return Math.Clamp(_base, low, high); }
@@ -215,13 +218,13 @@ public sealed class AgreedClock
 /// <param name="Agreed">The agreed time; null if no majority has confirmed it to the voter.</param>
 internal readonly record struct ClockAnswer(long PolledAt, long Wall, long? Agreed);
 
-/// <summary>What an <see cref="AgreedClock"/> needs of its member.</summary>
+/// <summary>The services that an <see cref="AgreedClock"/> needs from its member.</summary>
 internal interface IClockEnvironment
 {
     /// <summary>The member.</summary>
     NodeId Self { get; }
 
-    /// <summary>The members whose clocks count.</summary>
+    /// <summary>The members whose clocks are polled.</summary>
     IEnumerable<NodeId> Voters { get; }
 
     /// <summary>

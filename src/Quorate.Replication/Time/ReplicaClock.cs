@@ -6,30 +6,32 @@ namespace Quorate.Replication;
 /// <summary>
 /// The shard's clock on one replica. Each entry records how long its leader has led since its previous entry, and the
 /// clock is the sum of these intervals. Time.md explains why it is never ahead of real time. When a deadline of the
-/// state machine passes, such as a lease's, the leader appends an entry with a timer, which makes all replicas expire
-/// what is due. Entries also carry a wall-clock timestamp (stamp), which is separate from this clock. An outage is real
-/// time that this clock has missed.
+/// state machine passes, such as a lease's expiry, the leader appends an entry with a timer, which makes all replicas
+/// expire what is due. Entries also carry a wall-clock timestamp (stamp), which is separate from this clock. An outage
+/// is real time that this clock has missed.
 /// </summary>
 internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
 {
-    // Milliseconds. The next timestamp may go back only if the last one is further than this ahead of the agreed time.
+    // The next timestamp may go backwards only if the last timestamp is more than this many milliseconds ahead of the
+    // agreed time.
     private const long MaxStampLead = 1000;
 
-    // Milliseconds. A shorter gap is not an outage, because a busy loop misses ticks too.
+    // A gap of at most this many milliseconds is not an outage, because a busy loop misses ticks too.
     private const long MinOutage = 500;
 
-    private long _appliedTick; // When the last entry was applied here.
+    private long _appliedTick; // The tick at which this replica applied its last entry.
 
     // For the last term that this replica has led: the ticks that it has counted, the ticks that its entries have
-    // recorded, and the clock at the end of the inherited log, which is null until that log is applied.
-    // Invariant: the term rises, and the recorded ticks never exceed the counted ones, so no interval counts twice.
+    // recorded, and the clock at the end of the inherited log (the entries of earlier terms), which is null until that
+    // log is applied. Invariant: the term only increases, and the recorded ticks never exceed the counted ticks, so no
+    // interval counts twice.
     private Term _leaderTerm;
     private long _leaderTicks;
     private long _recordedTicks;
     private long? _termStartTime;
 
     private (Term Term, long Missed) _lastProposal;
-    private (LogIndex End, long Since) _backlog; // These entries were committed by that tick.
+    private (LogIndex End, long Since) _backlog; // The entries up to End had been committed by the tick Since.
     private LogIndex _timerIndex;
     private bool _isTimerDue;
 
@@ -86,13 +88,18 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         Set(time);
     }
 
-    /// <summary>Records the timestamps of the log, in order. A membership entry has none.</summary>
+    /// <summary>
+    /// Records the timestamp of an entry. Call it in log order. A membership entry has no timestamp, and is ignored.
+    /// </summary>
     public void ObserveStamp(HybridTime stamp)
     {
         if (stamp != default) { LastStamp = stamp; }
     }
 
-    /// <summary>The stamp of the next entry. It goes back only if the agreed time proves the last one wrong.</summary>
+    /// <summary>
+    /// Returns the timestamp for the next entry. It goes backwards only if the agreed time proves that the last
+    /// timestamp is wrong.
+    /// </summary>
     public HybridTime NextStamp(long now, bool isConfirmed) =>
         (isConfirmed && LastStamp.UnixMilliseconds - now > MaxStampLead ? default : LastStamp).Advance(now);
 
@@ -102,7 +109,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         if (LeaderTime is not { } clock) { return false; }
         if (clock < until) { _leaderTicks += (until - clock + TickMilliseconds - 1) / TickMilliseconds; }
 
-        // Only an entry carries both times to the state machine and to the next leader.
+        // Only an entry carries the shard's clock and the wall-clock time to the state machine and to the next leader.
         WantsEntry |= Applied < until || replica.EntryMilliseconds < date;
         return !WantsEntry && replica.Applied >= _timerIndex && !(machine.NextDeadline <= clock - TickMilliseconds);
     }
@@ -110,8 +117,8 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// <summary>Counts the ticks that the replica has slept through.</summary>
     public void AddSleptTicks(long ticks) => _leaderTicks += ticks;
 
-    /// <summary>Begins to count for the term that the replica leads.</summary>
-    /// <returns>False if it counts for that term already.</returns>
+    /// <summary>Begins to count ticks for the term that the replica leads.</summary>
+    /// <returns>False if ticks are already being counted for that term.</returns>
     public bool BeginTerm()
     {
         if (replica.Term == _leaderTerm) { return false; }
@@ -133,14 +140,14 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     }
 
     /// <summary>
-    /// The times that the next entry carries. Its timer lags by a tick: the entry from which a deadline was counted may
-    /// have been made up to a tick after the time that it carried.
+    /// Returns the elapsed time and the timer time for the next entry. The timer lags by a tick: the entry from which a
+    /// deadline was counted may have been made up to a tick after the time that it carried.
     /// </summary>
     public (long Elapsed, long Due) TimeForEntry(bool withTimer) => (
         Math.Max(0, _leaderTicks - _recordedTicks) * TickMilliseconds,
         withTimer && _isTimerDue && LeaderTime is { } clock ? clock - TickMilliseconds : 0);
 
-    /// <summary>The leader has appended an entry with the times of <see cref="TimeForEntry"/>.</summary>
+    /// <summary>Records that the leader has appended an entry with the times of <see cref="TimeForEntry"/>.</summary>
     public void OnProposed(LogIndex index, HybridTime stamp, bool withTimer)
     {
         Invariant.Holds(
@@ -156,13 +163,13 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     }
 
     /// <summary>
-    /// Counts a tick. While the state machine has a deadline, the leader appends a timer when the deadline passes. It
-    /// also appends at least one entry per election timeout, because time that no entry has recorded is lost when the
-    /// leader fails.
+    /// Counts a tick. While the state machine has a deadline, the leader appends a timer when the deadline passes. The
+    /// leader also appends at least one entry per election timeout, because time that no entry has recorded is lost
+    /// when the leader fails.
     /// </summary>
     /// <param name="isStopped">
-    /// True while the replica accepts no command that moves a deadline, for lack of room or because its state is
-    /// damaged. Then no time passes and no timer is sent.
+    /// True while the replica accepts no command that extends a deadline, because its queues are full or because its
+    /// state is damaged. Then no time passes and no timer is sent.
     /// </param>
     /// <param name="commit">The last committed entry.</param>
     public void Tick(bool isStopped, LogIndex commit)
@@ -173,12 +180,12 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
             return;
         }
 
-        // A former leader cannot append the entry, and would stay awake for it.
+        // A former leader cannot append the entry, and would never sleep while the entry is wanted.
         if (replica.Role != Role.Leader) { (_isTimerDue, WantsEntry) = (false, false); }
 
-        // The clock stops while applying lags, because a client renews a lease only after its last renewal was
-        // answered, and that answer waits for the earlier entries. The commit index falls when a standby takeover drops
-        // entries.
+        // Unless the state machine counts outages, the clock stops while the replica is slow to apply committed
+        // entries, because a client renews a lease only after its last renewal was answered, and that answer waits for
+        // the earlier entries. The commit index decreases when a standby takeover drops entries.
         if (replica.Applied >= _backlog.End || commit < _backlog.End) { _backlog = (commit, replica.Now); }
         bool isBehind = replica.Now - _backlog.Since > replica.Config.Raft.ElectionTicks / 2;
         if (!isBehind || machine.CountsOutages) { _leaderTicks++; }

@@ -20,8 +20,8 @@ public static class ShardClock
     }
 
     /// <summary>
-    /// The Unix time that the shard's <see cref="HistoryEpoch"/>, the period since its last restore or recovery, has
-    /// reached by this clock; 0 if there was neither.
+    /// Returns the Unix time that the shard's <see cref="HistoryEpoch"/> (the period since its last restore or
+    /// recovery) has reached according to the shard's clock; 0 if the shard was never restored or recovered.
     /// </summary>
     public static long ReadEpochTime(IStoreReader view) =>
         HistoryEpoch.Read(view) is { IsFirst: false } epoch

@@ -4,15 +4,17 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>A command waiting to become part of an entry.</summary>
-/// <param name="Session">Identifies the node that admitted the command, from its start to its stop.</param>
-/// <param name="Sequence">Its number within the session.</param>
-/// <param name="FirstIndex">That node's commit index at admission. Only a later entry can hold the command.</param>
+/// <param name="Session">Identifies the incarnation of the node that admitted the command.</param>
+/// <param name="Sequence">The command's number within the session.</param>
+/// <param name="FirstIndex">
+/// That node's commit index when it admitted the command. Only a later entry can hold the command.
+/// </param>
 /// <param name="Command">The bytes for the state machine.</param>
 internal readonly record struct QueuedCommand(ulong Session, ulong Sequence, LogIndex FirstIndex, ReadOnlyMemory<byte> Command)
 {
     /// <summary>
-    /// The sequence number of the command that must precede it in the log: 0 if none must, null if the command has no
-    /// order. The entry does not store it.
+    /// The sequence number of the command that must precede this command in the log. It is 0 for an ordered command
+    /// without a predecessor, and null for an unordered command. The entry does not store this value.
     /// </summary>
     public ulong? Predecessor { get; init; }
 }
@@ -25,10 +27,11 @@ internal readonly record struct QueuedCommand(ulong Session, ulong Sequence, Log
 /// version. Version 4 has an outage varint after the level, and needs <see cref="FeatureLevel.CountedOutages"/>.
 /// </summary>
 /// <remarks>
-/// Level is the <see cref="FeatureLevel"/> that all members support. A build that does not know it stops, instead of
-/// applying the entry by other rules. Elapsed is the time in milliseconds since the leader's previous entry or its
-/// election. The shard's clock is the sum of these times. If the timer time is not 0, the state machine expires, after
-/// the commands, what was due by then on that clock. Outage is the real time that the clock may have missed.
+/// Level is the <see cref="FeatureLevel"/> that all members support. A build that does not support that level stops,
+/// instead of applying the entry by other rules. Elapsed is the time in milliseconds since the leader's previous entry
+/// or its election. The shard's clock is the sum of these times. If the timer time is not 0, the state machine applies
+/// the commands, and then expires everything that was due by that time on the shard's clock. Outage is the real time
+/// that the clock may have missed.
 /// </remarks>
 internal static class EntryPayload
 {
@@ -58,7 +61,7 @@ internal static class EntryPayload
         writer.Raw(command.Command.Span);
     }
 
-    /// <summary>Writes what precedes the command's own bytes.</summary>
+    /// <summary>Writes the header that precedes the command's bytes.</summary>
     public static void WriteCommandHeader(ByteWriter writer, in QueuedCommand command)
     {
         writer.U64(command.Session);
@@ -76,7 +79,7 @@ internal static class EntryPayload
 
     private static bool IsKnownVersion(byte version) => version is VersionWithoutLevel or Version or VersionWithOutage;
 
-    /// <summary>Reads a payload that a leader has built. An unreadable one means a bug or a newer format.</summary>
+    /// <summary>Reads a payload that a leader has built. An unreadable payload means a bug or a newer format.</summary>
     public ref struct Reader
     {
         private ByteReader _reader;

@@ -9,8 +9,9 @@ namespace Quorate.Replication;
 public static class FrameText
 {
     /// <summary>
-    /// Returns one line with the kind, the shard and the identifying numbers of each item. It never throws, and prints
-    /// "malformed" for what it cannot read.
+    /// Returns one line that describes each item of the frame. Raft, forwarding and snapshot items show their shard and
+    /// identifying numbers, and other items show their kind and size. This method never throws, and prints "malformed"
+    /// for an item that it cannot read.
     /// </summary>
     public static string Format(ReadOnlyMemory<byte> frame)
     {

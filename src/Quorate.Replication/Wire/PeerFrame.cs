@@ -5,7 +5,9 @@ using Quorate.Raft;
 
 namespace Quorate.Replication;
 
-/// <summary>The kind of an item in a frame between nodes. The numbers are on the wire, and must never change.</summary>
+/// <summary>
+/// The kind of an item in a frame between nodes. The numeric values are sent between members, and must never change.
+/// </summary>
 internal enum PeerItem : byte
 {
     /// <summary>A message of a shard's Raft group.</summary>
@@ -28,7 +30,10 @@ internal enum PeerItem : byte
     /// <summary>The progress of a snapshot's receiver.</summary>
     SnapshotProgress = 6,
 
-    /// <summary>The sender has another data directory id on record for the receiver, and ignores its frames.</summary>
+    /// <summary>
+    /// The sender has a different data directory id on record for the receiver, and therefore ignores the receiver's
+    /// frames.
+    /// </summary>
     Disowned = 7,
 
     /// <summary>Introduces two members that exchange no Raft messages. Body: 1 to request a reply, or else 0.</summary>
@@ -45,7 +50,7 @@ internal enum PeerItem : byte
     /// <summary>
     /// Commands for the leader, some of them ordered; from <see cref="FeatureLevel.OrderedForwarding"/> on. Body: the
     /// fields of <see cref="ForwardHeader"/> | count | commands, each followed by its predecessor's sequence number
-    /// plus 1, or by 0 if it has no order | <see cref="LevelSuffix"/>.
+    /// plus 1, or by 0 if the command is unordered | <see cref="LevelSuffix"/>.
     /// </summary>
     OrderedForward = 11,
 
@@ -57,20 +62,24 @@ internal enum PeerItem : byte
     /// </summary>
     ClockQuestion = 13,
 
-    /// <summary>Body: the question's time varint | wall clock varint | has agreed u8 | agreed time varint.</summary>
+    /// <summary>
+    /// The answer to a <see cref="ClockQuestion"/>. Body: the question's time varint | wall clock varint | has agreed
+    /// u8 | agreed time varint.
+    /// </summary>
     ClockAnswer = 14,
 
     /// <summary>
     /// Only in a cluster with standby members. Body: 1 asks whether a takeover by the standby region can be ruled out,
-    /// and 0 says that it can.
+    /// and 0 replies that a takeover is ruled out.
     /// </summary>
     Clearance = 15,
 
     /// <summary>
-    /// A <see cref="DependencyQuery"/>, which asks whether another shard has applied an entry or transaction step that
-    /// a local entry depends on, or its answer. It is sent between standby members, once
+    /// A <see cref="DependencyQuery"/> or its answer. The query asks whether another shard has applied an entry or
+    /// transaction step that a local entry depends on. This item is sent between standby members, once
     /// <see cref="PlacementTable.DistributesStandby"/> is set. Body: message type u8 | shard varuint | the fact: entry
-    /// u64, transaction step u8, driver u64, sequence u64 | in a negative answer, the applied index varuint.
+    /// u64, transaction step u8, driver u64, sequence u64 | the applied index varuint, which is 0 except in a negative
+    /// answer.
     /// </summary>
     Question = 20,
 
@@ -95,7 +104,7 @@ internal sealed record SnapshotOffer(
     ImmutableArray<(string Name, long Length)> Files, ReadOnlyMemory<byte> Manifest);
 
 /// <summary>
-/// A chunk of a snapshot. <paramref name="Offset"/> is its position in the concatenation of all files.
+/// A chunk of a snapshot. <paramref name="Offset"/> is the chunk's position in the concatenation of all files.
 /// </summary>
 internal readonly record struct SnapshotChunk(ShardId Shard, ulong Stream, long Offset, ReadOnlyMemory<byte> Bytes);
 
@@ -125,7 +134,9 @@ internal static class PeerFrame
     public const int HeaderBytes = 8;
 
     private const int MaxFiles = 1_000_000;
-    private const long MaxTime = 1L << 47; // It fits into a timestamp, and no sum of times overflows.
+
+    // The limit for a time from a peer. Such a time fits into a timestamp, and sums of such times cannot overflow.
+    private const long MaxTime = 1L << 47;
 
     /// <summary>Reads the id of the sender's data directory.</summary>
     public static ulong ReadDirectoryId(ReadOnlySpan<byte> frame) => BinaryPrimitives.ReadUInt64LittleEndian(frame);

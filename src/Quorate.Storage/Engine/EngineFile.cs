@@ -4,9 +4,9 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// An immutable, reference-counted file of an engine. It is a table or a value file. Once the current
-/// <see cref="TableSet"/> no longer uses it, it is obsolete, and the last release queues it for deletion. It stays open
-/// unless the engine is idle (<see cref="StorageEngine.ReleaseIdleResources"/>), in which case the next reader reopens
-/// it.
+/// <see cref="TableSet"/> no longer uses the file, the file is obsolete, and the last release queues it for deletion.
+/// The file stays open unless the engine is idle (<see cref="StorageEngine.ReleaseIdleResources"/>), in which case the
+/// next reader reopens it.
 /// </summary>
 internal abstract class EngineFile(IFileSystem files, IFile opened) : RefCounted
 {
@@ -34,13 +34,14 @@ internal abstract class EngineFile(IFileSystem files, IFile opened) : RefCounted
     // to continue, or null at the end.
     public abstract byte[]? VerifyPart(byte[] from, long limit, ref long bytes);
 
-    // Called for a deleted file, whose blocks would otherwise stay until the cache is full.
+    // Called for a deleted file, whose blocks would otherwise stay cached until the cache is full.
     public abstract void DropCachedBlocks();
 
     // The engine calls this when the file leaves the current set of tables.
     public void MarkObsolete(Action<EngineFile> onUnreferenced) => _onUnreferenced = onUnreferenced;
 
-    // Closes the handle until the next read. No read may be in progress or able to begin. Returns true if it was open.
+    // Closes the handle until the next read. No read may be in progress or able to begin. Returns true if the handle
+    // was open.
     public virtual bool CloseHandle()
     {
         if (_file is null) { return false; }

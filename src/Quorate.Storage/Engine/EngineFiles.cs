@@ -51,7 +51,7 @@ internal static class EngineFiles
     }
 
     // Retries a failed read, and returns true if it fails again. Callers treat that as corruption, which is repaired
-    // from another replica. If the retry succeeds, they pass on the original I/O error, which stops the node.
+    // from another replica. If the retry succeeds, callers rethrow the original I/O error, which stops the node.
     public static bool IsUnreadable(IFile file, long offset, int bytes)
     {
         try

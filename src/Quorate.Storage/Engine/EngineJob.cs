@@ -19,8 +19,8 @@ public abstract class EngineJob
 
     /// <summary>Does the work.</summary>
     /// <exception cref="DiskException">
-    /// An I/O operation failed, and the engine's state is unchanged. The work may be retried after a full disk; every
-    /// other fault is fatal.
+    /// An I/O operation failed, and the engine's state is unchanged. The work may be retried after a transient fault (a
+    /// full disk, too many open files, or a file that is in use). Every other fault is fatal.
     /// </exception>
     /// <exception cref="CorruptFileException">An input file is damaged.</exception>
     public abstract void Run();

@@ -21,7 +21,7 @@ public sealed record EngineOptions
     public int FileBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
-    /// The number of sorted runs in level 0 that triggers a compaction. At four times as many, writes should be
+    /// The number of sorted runs in level 0 that triggers a compaction. At four times as many runs, writes should be
     /// refused. Default: 4, as in LevelDB.
     /// </summary>
     public int Level0Files { get; init; } = 4;
@@ -34,8 +34,8 @@ public sealed record EngineOptions
 
     /// <summary>
     /// The first level whose tables are compressed. Default: 2, because the tables of levels 0 and 1 are soon
-    /// rewritten. Large values (<see cref="LargeValueBytes"/>) are compressed at every level. 7 disables both kinds of
-    /// compression.
+    /// rewritten. Large values (<see cref="LargeValueBytes"/>) are compressed at every level. The value 7 disables the
+    /// compression of both tables and large values.
     /// </summary>
     public int CompressFromLevel { get; init; } = 2;
 
@@ -54,8 +54,8 @@ public sealed record EngineOptions
 
     /// <summary>
     /// The minimum size at which a value is stored in a value file, if <see cref="IStateMachine.HeadLength"/> is not
-    /// null for it. The table then keeps a pointer and the value's first bytes, called its head. Default: 512, because
-    /// smaller values would slow down scans more than they speed up compactions.
+    /// null for that value. The table then keeps a pointer and the value's first bytes, called its head. Default: 512,
+    /// because smaller values would slow down scans more than they speed up compactions.
     /// </summary>
     public int LargeValueBytes { get; init; } = 512;
 
@@ -65,7 +65,7 @@ public sealed record EngineOptions
     /// </summary>
     public bool HashesValues { get; init; } = true;
 
-    /// <summary>Bits of Bloom filter per key. Default: 10: about 1 % false positives.</summary>
+    /// <summary>Bits of Bloom filter per key. Default: 10, which gives about 1 % false positives.</summary>
     public int BloomBitsPerKey { get; init; } = 10;
 
     /// <summary>
@@ -76,7 +76,7 @@ public sealed record EngineOptions
     /// <summary>True if jobs check the order of every key that they write, as in simulations. Default: false.</summary>
     internal bool ChecksKeyOrder { get; init; }
 
-    /// <summary>Counts the rows that are read. Default: null, nothing counts them.</summary>
+    /// <summary>Counts the rows that are read. Default: null, so reads are not counted.</summary>
     internal ReadCounter? Counter { get; init; }
 
     /// <summary>The minimum garbage that justifies a flush or the rewrite of a table. Default: 128 KiB.</summary>
@@ -84,14 +84,14 @@ public sealed record EngineOptions
 
     /// <summary>
     /// A compaction of level 0 skips the files of its target level that it would not change. Such a file normally needs
-    /// at least this many records. Default: 16,384. A lower number rewrites less around the changed keys, but needs
-    /// more files and fsyncs.
+    /// at least this many records. Default: 16,384. A lower number rewrites fewer records around the changed keys, but
+    /// needs more files and fsyncs.
     /// </summary>
     internal int MinSkippableRecords { get; init; } = 16 * 1024;
 
     /// <summary>
-    /// If a compaction's inputs point into more value files than this, it rewrites the values of the least used ones
-    /// into fewer files.
+    /// If a compaction's inputs point into more value files than this, it rewrites the values of the least referenced
+    /// value files into fewer files.
     /// </summary>
     internal int MaxScatteredFiles { get; init; } = 1024;
 
@@ -118,8 +118,8 @@ public sealed record EngineOptions
 
 /// <summary>The state machine's description of its keys.</summary>
 /// <param name="FilterPrefixLength">
-/// See <see cref="IStateMachine.FilterPrefixLength"/>. Any thread may call it, so it must depend on the key alone. The
-/// result is clamped to the length of the key.
+/// See <see cref="IStateMachine.FilterPrefixLength"/>. The function may be called on any thread, so it must depend only
+/// on the key. The result is clamped to the length of the key.
 /// </param>
 /// <param name="CreateFilter">
 /// See <see cref="IStateMachine.CreateCompactionFilter"/>. The engine calls it with the flushed state when a compaction
@@ -128,8 +128,8 @@ public sealed record EngineOptions
 /// </param>
 /// <param name="SortsNewestFirst">See <see cref="IStateMachine.SortsNewestFirst"/>.</param>
 /// <param name="WrittenAt">
-/// See <see cref="IStateMachine.WriteSequenceOf"/>; null if keys do not record when they were written. Any thread may
-/// call it.
+/// See <see cref="IStateMachine.WriteSequenceOf"/>; null if keys do not record when they were written. The function may
+/// be called on any thread.
 /// </param>
 /// <param name="IsBulk">
 /// See <see cref="IStateMachine.UsesValueFile"/>; null if it is false for all keys. Background jobs call it.
@@ -139,8 +139,8 @@ public sealed record EngineKeys(
     KeyPredicate? IsBulk = null)
 {
     /// <summary>
-    /// True if the <see cref="BlockCache"/> protects this engine's blocks from eviction, within an eighth of its size.
-    /// Default: false.
+    /// True if the <see cref="BlockCache"/> protects this engine's blocks from eviction, as long as the protected
+    /// blocks fill at most an eighth of the cache. Default: false.
     /// </summary>
     public bool HasCacheReserve { get; init; }
 

@@ -5,12 +5,13 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// The bytes of one block, in native memory so that they cost the garbage collector nothing. Each reader holds a
-/// reference. The last release returns the block to its pool, or frees it if it has none.
+/// reference. The last release returns the block to its pool, or frees the block if it has no pool.
 /// </summary>
 internal sealed unsafe class Block : RefCounted
 {
     private const int MaxWasteBytes = 1024; // A reused allocation wastes less than this many bytes.
-    private const int LargeUnitBytes = 256; // The allocation unit above 4 KiB, which a full block slightly exceeds.
+    // The allocation unit of blocks above 4 KiB. A full data block is slightly larger than 4 KiB.
+    private const int LargeUnitBytes = 256;
     private const int SmallUnitBytes = 64; // The allocation unit of shorter blocks, which are mostly single values.
     private const int LargeUnitThreshold = 4096;
 
@@ -93,7 +94,8 @@ internal sealed unsafe class Block : RefCounted
 internal sealed class BlockPool
 {
     private const int MaxPooledBlocks = 8;              // Enough for the reads of a few threads.
-    private const int MaxPooledBlockBytes = 64 * 1024; // Per block. The memory of large values is freed.
+    // A larger block, such as a large value, frees its memory before it enters the pool.
+    private const int MaxPooledBlockBytes = 64 * 1024;
 
     private readonly Block?[] _pooled = new Block?[MaxPooledBlocks];
     private readonly object _gate = new();

@@ -7,8 +7,8 @@ namespace Quorate.Storage.Engine;
 /// restart point (every 16th record). The offsets of the restart points allow a binary search.
 /// </summary>
 /// <remarks>
-/// Record: shared varint | rest varint | value length + 1 varint, 0 for a tombstone | rest of the key | value.
-/// If the value is in a value file, a pointer replaces it and <see cref="SeparatedFlag"/> is added to the length. The
+/// Record: shared varint | rest varint | value length + 1 varint, 0 for a tombstone | rest of the key | value. If the
+/// value is in a value file, a pointer replaces the value and <see cref="SeparatedFlag"/> is added to the length. The
 /// block ends with the restart offsets, u32 each, and their count, u32.
 /// </remarks>
 internal sealed class BlockBuilder

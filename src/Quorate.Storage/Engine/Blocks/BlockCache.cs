@@ -4,11 +4,11 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// A cache of verified blocks in native memory, shared by all engines and threads of a node. It evicts with a clock:
-/// each hit gives a block one more chance, up to three, and each pass of the clock hand takes one away. A block enters
-/// with no chance from a scan and with one from a point read, so scans mostly evict other scans. Eviction passes over
-/// the blocks of engines with <see cref="EngineKeys.HasCacheReserve"/> while those fill at most an eighth of the
-/// budget.
+/// A cache of verified blocks in native memory, shared by all engines and threads of a node. It uses CLOCK eviction
+/// with a usage count (Chances) per block. Each hit increments the count, up to three, and each pass of the clock hand
+/// decrements it or, at 0, evicts the block. A block starts at 0 if a scan has read it and at 1 after a point read, so
+/// scans mostly evict the blocks of other scans. Eviction skips the blocks of engines with
+/// <see cref="EngineKeys.HasCacheReserve"/> while those blocks fill at most an eighth of the budget.
 /// </summary>
 /// <remarks>
 /// Generalized CLOCK (Smith, "Sequentiality and prefetching in database systems", 1978) approximates LRU, but a hit
@@ -19,13 +19,13 @@ public sealed class BlockCache
 {
     private const int ShardCount = 16; // Partitions with their own locks. They are unrelated to Raft shards.
     private const int MaxLentDivisor = 4; // Record caches may borrow at most a quarter of the capacity.
-    private const int MinKeptDivisor = 4; // ShrinkBy leaves at least a quarter of what is not lent.
+    private const int MinKeptDivisor = 4; // ShrinkBy leaves at least a quarter of the capacity that is not lent.
 
     // Blocks of engines with HasCacheReserve are protected while they fill at most an eighth of the budget.
     private const int ReserveDivisor = 8;
     private const ulong ReserveFlag = 1UL << 63; // Set in the file ids of engines that use the reserve.
     private const int MaxChances = 3;
-    private const int ScorePerMiss = 16; // A hit subtracts 1, so the score grows above a miss rate of 1 in 17.
+    private const int ScorePerMiss = 16; // A hit subtracts 1, so the score grows if more than 1 in 17 lookups miss.
     private const int HighMissScore = 8 * ScorePerMiss;
     private const int MaxMissScore = 8 * HighMissScore;
 
@@ -88,8 +88,8 @@ public sealed class BlockCache
         Math.Max(_capacity - _lentBytes - _shrunkBytes, (_capacity - _lentBytes) / MinKeptDivisor) / ShardCount;
 
     /// <summary>
-    /// Shrinks the cache by this many bytes below its capacity, but to no less than a quarter. Each call replaces the
-    /// previous amount. Thread-safe.
+    /// Shrinks the cache by this many bytes below its capacity, but to no less than a quarter of the capacity that row
+    /// caches have not borrowed. Each call replaces the previous amount. Thread-safe.
     /// </summary>
     public void ShrinkBy(long bytes)
     {
@@ -120,7 +120,7 @@ public sealed class BlockCache
     }
 
     // Returns the block with a reference for the caller, or null. A background job's lookup counts as neither a hit nor
-    // a miss, and gives the block no further chance.
+    // a miss, and does not increase the block's usage count.
     internal Block? Find(ulong file, long offset, bool isForJob = false)
     {
         var key = new BlockKey(file, offset);
@@ -142,14 +142,16 @@ public sealed class BlockCache
     // The pool that provides the memory for reading this block.
     internal BlockPool PoolFor(ulong file, long offset) => ShardOf(new BlockKey(file, offset)).Pool;
 
-    // The cache takes its own reference. A low-priority block, such as one from a scan, enters with no chance.
+    // The cache takes its own reference. A low-priority block, such as a block from a scan, starts with a usage count
+    // of 0.
     internal void Add(ulong file, long offset, Block block, bool isLowPriority, int overhead = 0)
     {
         var key = new BlockKey(file, offset);
         ShardOf(key).Add(key, block, isLowPriority ? 0 : 1, block.Capacity + overhead);
     }
 
-    // Drops the blocks of a file that is never read again. It takes the lock once per block, so readers wait little.
+    // Drops the blocks of a file that is never read again. It takes the lock once per block, so readers wait only
+    // briefly.
     internal void DropFile(ulong file)
     {
         foreach (Shard shard in _shards)
@@ -239,7 +241,7 @@ public sealed class BlockCache
             if (bytes > budget) { return; }
             using (LockScope.Enter(_gate))
             {
-                if (_slotByKey.ContainsKey(key)) { return; } // Two readers missed it at once.
+                if (_slotByKey.ContainsKey(key)) { return; } // Two readers missed the same block concurrently.
                 while (Bytes + bytes > budget) { EvictOne(); }
                 Bytes += bytes;
                 if (key.HasReserve) { _reservedBytes += bytes; }
@@ -316,7 +318,7 @@ public sealed class BlockCache
         public Block? Block;
         public int Bytes;
         public int Chances;
-        public int Older; // Its neighbors among the partition's slots of the same file.
+        public int Older; // The slot's neighbors among the partition's slots of the same file.
         public int Newer;
     }
 }

@@ -5,7 +5,7 @@ using Quorate.Core;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// Iterates over the records of a block whose checksum is valid, and holds a reference to it.
+/// Iterates over the records of a block whose checksum is valid, and holds a reference to that block.
 /// <see cref="BlockBuilder"/> describes the format, with its prefix compression and restart points. Malformed content
 /// is reported as corruption and never crashes the reader.
 /// </summary>
@@ -163,7 +163,7 @@ internal sealed unsafe class BlockCursor
         do { Next(); } while (_recordOffset < record);
     }
 
-    // Returns the last restart point whose key is less than the given key, or else the first one.
+    // Returns the last restart point whose key is less than the given key, or else the first restart point.
     private int LastRestartBefore(ReadOnlySpan<byte> key)
     {
         int low = 0;

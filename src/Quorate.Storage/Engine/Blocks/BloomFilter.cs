@@ -9,8 +9,8 @@ namespace Quorate.Storage.Engine;
 /// A Bloom filter of key prefixes (Bloom, 1970), with double hashing (Kirsch and Mitzenmacher, 2006).
 /// </summary>
 /// <remarks>
-/// Block: number of probes u8, 0 for no filter | bits. The hash function is part of the file format and must never
-/// change.
+/// Block layout: number of probes u8, 0 for no filter | bits. The hash function is part of the file format and must
+/// never change.
 /// </remarks>
 internal static class BloomFilter
 {

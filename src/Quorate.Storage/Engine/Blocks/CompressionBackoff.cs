@@ -13,7 +13,7 @@ internal sealed class CompressionBackoff
 
     public int Attempts { get; private set; }
 
-    // True if the caller should try to compress its next block or value. It must then call Report.
+    // True if the caller should try to compress its next block or value. The caller must then call Report.
     public bool ShouldTry() => _remainingSkips-- <= 0;
 
     public void Report(bool succeeded)

@@ -12,8 +12,8 @@ internal sealed class ReadAhead
     private long _offset;
     private int _count;
 
-    // Returns bytes of a file, and refills the buffer from their offset if necessary. Returns false if they exceed the
-    // buffer or the file, or if the read fails.
+    // Returns bytes of a file, and refills the buffer from their offset if necessary. Returns false if the requested
+    // bytes exceed the buffer or the file, or if the read fails.
     public bool TryRead(IFile file, long offset, int length, out ReadOnlySpan<byte> bytes)
     {
         bytes = default;
@@ -26,7 +26,7 @@ internal sealed class ReadAhead
             try { _count = file.Read(offset, _buffer); }
             catch (IOException e) when (e is DiskException or CorruptFileException)
             {
-                return false; // The bad part may lie beyond the requested bytes.
+                return false; // The unreadable part may lie beyond the requested bytes.
             }
 
             _file = file;

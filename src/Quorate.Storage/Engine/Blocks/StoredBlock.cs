@@ -25,13 +25,17 @@ internal static class StoredBlock
 
     /// <summary>Verifies a block that was read from a file, and decompresses it.</summary>
     /// <param name="block">
-    /// The block with its trailer. The caller owns it, and a decompressed block replaces it.
+    /// The block with its trailer. The caller owns the block. If it is compressed, it is released and replaced by the
+    /// decompressed block.
     /// </param>
     /// <param name="file">The file's number.</param>
     /// <param name="handle">The block's location.</param>
     /// <param name="version">The file's format version.</param>
     /// <param name="pool">Provides the memory for decompression; null to allocate it.</param>
-    /// <returns>The defect, worded to follow "the block"; null if the block is valid.</returns>
+    /// <returns>
+    /// A description of the defect, which completes a sentence that starts with "the block"; null if the block is
+    /// valid.
+    /// </returns>
     public static string? VerifyAndDecode(
         ref Block block, ulong file, BlockHandle handle, uint version, BlockPool? pool)
     {

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// The plan of one compaction. All its files belong to one <see cref="TableSet"/>, which the job holds. "Deleted
-/// ranges" are range tombstones, and higher levels have lower numbers.
+/// The plan of one compaction. All its files belong to one <see cref="TableSet"/>, to which the job holds a reference.
+/// "Deleted ranges" are range tombstones, and higher levels have lower numbers.
 /// </summary>
 internal sealed class Compaction
 {
@@ -46,13 +46,13 @@ internal sealed class Compaction
     // are always inputs, except in a compaction within level 0, which is never bottommost.
     public bool IsBottommost { get; }
 
-    // A trivial move: a single file that overlaps none in the target level can move there without being rewritten.
+    // A trivial move: a single file that overlaps no file in the target level can move there without being rewritten.
     public bool IsTrivialMove => Inputs.Length == 1 && Skipped.IsEmpty;
 
     // True if the inputs have range tombstones, or many point tombstones, that a rewrite would drop.
     public bool HasObsoleteDeletions => IsBottommost && Inputs.Any(static table => !table.RangeTombstones.IsEmpty || table.Properties.Tombstones > table.Info.Records / 8);
 
-    // The files of the next non-empty level below the target (LevelDB's grandparents). None if the target is level 0.
+    // The files of the next non-empty level below the target (LevelDB's grandparents). Empty if the target is level 0.
     public ImmutableArray<TableFile> Grandparents => ToLevel == 0 ? [] : _otherFiles.Skip(ToLevel + 1).FirstOrDefault(static level => !level.IsEmpty, []);
 
     public long Bytes => Inputs.Sum(static table => table.CompactionBytes);
@@ -74,8 +74,8 @@ internal sealed class Compaction
         var sources = new List<SourceCursor>();
         KeyRanges inputRanges = KeyRanges.None;
 
-        // Range tombstones in higher levels also remove input records. They need not be copied to the outputs, because
-        // their own levels keep them while older files lie below.
+        // Range tombstones in higher levels also remove input records. Those range tombstones need not be copied to the
+        // outputs, because their own levels keep them while older files lie below.
         KeyRanges above = RangeTombstonesAbove();
         if (!above.IsEmpty) { sources.Add(new LevelCursor([], BlockUse.Sequential, above)); }
         foreach (TableFile table in _inputs[0])
@@ -98,7 +98,7 @@ internal sealed class Compaction
 
     // True if no file outside this compaction may hold a key with the prefix. Higher levels count too: the keys of one
     // prefix can span files that move down separately, so a version that the state machine regards as older may lie
-    // above a newer one.
+    // above a newer version.
     public bool InputsCoverPrefix(ReadOnlySpan<byte> prefix)
     {
         ulong hash = BloomFilter.Hash(prefix);

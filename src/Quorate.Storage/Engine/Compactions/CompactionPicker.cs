@@ -4,7 +4,7 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Chooses the next compaction. It uses only the metadata of the files and the options, and reads no blocks. The base
-/// level is the one into which level 0 is compacted. A run is a sorted run, and a deleted range is a range tombstone,
+/// level is the level into which level 0 is compacted. A run is a sorted run, and a deleted range is a range tombstone,
 /// which hides older records.
 /// </summary>
 internal static class CompactionPicker
@@ -45,7 +45,7 @@ internal static class CompactionPicker
         return new(largest, options.Level1Bytes);
     }
 
-    // Returns the files of level 0's target level if a compaction of level 0 is due, and otherwise none.
+    // Returns the files of level 0's target level if a compaction of level 0 is due, and otherwise no files.
     public static ImmutableArray<TableFile> Level0TargetFilesIfDue(TableSet tables, EngineOptions options)
     {
         LevelTargets targets = TargetsOf(tables, options);
@@ -71,12 +71,13 @@ internal static class CompactionPicker
     }
 
     // Picks the first file of a level whose number is below the limit, or returns null. The file goes to the next
-    // non-empty level, or is rewritten in place if there is none. Level 0 is compacted as a whole.
+    // non-empty level, or is rewritten in place if there is no such level. Level 0 is compacted as a whole.
     public static Compaction? PickOlderThan(TableSet tables, int level, ulong numberLimit) =>
         tables.Levels[level].FirstOrDefault(table => table.Info.Number < numberLimit) is { } old ? PlanRewrite(tables, level, old) : null;
 
-    // Picks a file with deleted ranges, if such ranges cover records that point to a large part of the value files
-    // (blob files). Compacting it drops those pointers, so that the values can be freed.
+    // Picks a file with deleted ranges, if range tombstones cover records whose values make up a large part of the
+    // value files (blob files). Compacting the file drops the pointers to those values, so that the values can be
+    // freed.
     public static Compaction? PickForRangeDeletedValues(TableSet tables)
     {
         for (int level = 0; tables.HasManyRangeDeletedValues && (level == 0 || !tables.IsBottommost(level)); level++)
@@ -87,7 +88,8 @@ internal static class CompactionPicker
         return null;
     }
 
-    // Picks bottom files that newer deleted ranges mostly hide, to rewrite them without the hidden records.
+    // Picks files of the bottom level whose records are mostly hidden by newer deleted ranges, to rewrite them without
+    // the hidden records.
     public static Compaction? PickMostlyRangeDeleted(TableSet tables) =>
         tables.MostlyRangeDeletedFiles.IsEmpty
             ? null
@@ -128,7 +130,8 @@ internal static class CompactionPicker
         return isCostly && tables.Level0Runs > 1 ? PlanMerge(tables, 0, NewestRuns(tables), 0) : intoBase;
     }
 
-    // Finds a large file that overlaps no other, as ascending keys produce. It can move down without being rewritten.
+    // Finds a large file of level 0 that overlaps no other file, as is typical when keys are written in ascending
+    // order. Such a file can move down without being rewritten.
     private static Compaction? FindTrivialMove(TableSet tables, EngineOptions options, int toLevel)
     {
         foreach (TableFile table in tables.Levels[0])
@@ -155,8 +158,9 @@ internal static class CompactionPicker
         }
     }
 
-    // Returns the newest runs: at least two, and more while the next is at most twice as large as those chosen. Each
-    // byte is thus rewritten only a few times until the run is large enough for a compaction into the base level.
+    // Returns the newest runs: at least two, and more while the next run is at most twice as large as all chosen runs
+    // together. Each byte is thus rewritten only a few times until the run is large enough for a compaction into the
+    // base level.
     private static ImmutableArray<TableFile> NewestRuns(TableSet tables)
     {
         int count = 0;
@@ -230,7 +234,7 @@ internal static class CompactionPicker
         return new(tables, from, to, [.. inputs]);
     }
 
-    // Returns the first non-empty level below the given one, or the limit if that comes first.
+    // Returns the first non-empty level below the given level, or the limit if no level before the limit has files.
     private static int NextNonEmptyLevel(TableSet tables, int level, int limit)
     {
         do { level++; }
@@ -245,7 +249,8 @@ internal static class CompactionPicker
         return level == 0 ? TableSet.Bottom : level;
     }
 
-    // Returns the tables that overlap the whole key range spanned by the others.
+    // Returns the tables that overlap any part of the key range from the smallest to the largest key of the other
+    // tables.
     private static ImmutableArray<TableFile> Overlapping(ImmutableArray<TableFile> tables, ImmutableArray<TableFile> others)
     {
         (byte[] smallest, byte[] end) = Compaction.RangeOf(others);

@@ -1,9 +1,9 @@
 namespace Quorate.Storage.Engine;
 
 /// <summary>
-/// The target size of each level. The largest level, normally the bottom, determines the others. They grow from the
-/// base level, which receives the output of level 0, by a common factor of at most ten. The levels between 0 and the
-/// base are unused.
+/// The target size of each level. The largest level, normally the bottom, determines the targets of the other levels.
+/// The targets grow from the base level, which receives the output of level 0, by a common factor of at most ten. The
+/// levels between 0 and the base are unused.
 /// </summary>
 /// <remarks>
 /// With fixed targets, a new bottom level may be smaller than the level above it, and most deleted or overwritten data
@@ -17,7 +17,9 @@ internal sealed class LevelTargets
 
     /// <summary>Computes the targets.</summary>
     /// <param name="largestBytes">The size of the largest level.</param>
-    /// <param name="baseBytes">The target size of the base level. In a smaller store, the bottom is the base.</param>
+    /// <param name="baseBytes">
+    /// The target size of the base level. If the store is smaller than this, the bottom level is the base level.
+    /// </param>
     public LevelTargets(long largestBytes, long baseBytes)
     {
         Base = TableSet.Bottom;

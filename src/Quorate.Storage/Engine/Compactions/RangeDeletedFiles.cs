@@ -6,11 +6,12 @@ namespace Quorate.Storage.Engine;
 /// <summary>
 /// Finds files of the bottom level in which newer range tombstones cover most records. A range tombstone takes a few
 /// bytes however much it covers. In key ranges without further writes, such as the rows of deleted Redis collections,
-/// no size-triggered compaction would move it down and free the space.
+/// no size-triggered compaction would move the range tombstone down and free the space.
 /// </summary>
 internal static class RangeDeletedFiles
 {
-    private const int MaxFiles = 16; // Per compaction. Their remaining records fill only a few files.
+    // The limit per compaction. The live records of these files fill only a few output files.
+    private const int MaxFiles = 16;
 
     /// <summary>
     /// Returns adjacent files that are worth rewriting without their covered records, if there are any.

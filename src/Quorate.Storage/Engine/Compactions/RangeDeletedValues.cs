@@ -9,7 +9,7 @@ namespace Quorate.Storage.Engine;
 internal static class RangeDeletedValues
 {
     /// <summary>
-    /// Returns the covered bytes, to the nearest block of each table. It reads only indexes. After a read error it
+    /// Returns the covered bytes, to the nearest block of each table. It reads only index blocks. After a read error it
     /// returns the sum so far, and leaves the error to the reader that needs the file.
     /// </summary>
     public static long Estimate(TableSet tables)

@@ -5,14 +5,14 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Finds the files that the next compaction of level 0 need not rewrite. When a shard stores several message queues,
-/// each flushed file spans nearly the whole key range. It has records only at the head and the tail of each queue,
-/// however, so the files in between are unaffected.
+/// each flushed file spans nearly the whole key range. The file has records only at the head and the tail of each
+/// queue, however, so the files in between are unaffected.
 /// </summary>
 internal static class UntouchedFiles
 {
     /// <summary>
     /// Returns files of level 0's target level, in key order. Level 0 has no record and no deleted range within their
-    /// bounds. Reads blocks of level 0, but only if its compaction is due.
+    /// bounds. Reads blocks of level 0, but only if a compaction of level 0 is due.
     /// </summary>
     public static ImmutableArray<TableFile> Find(TableSet tables, EngineOptions options)
     {

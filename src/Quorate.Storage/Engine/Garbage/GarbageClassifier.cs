@@ -10,7 +10,7 @@ internal enum RecordAction
     Drop,
 
     /// <summary>
-    /// The compaction filter drops the record, but an older file may have the key: a tombstone takes its place.
+    /// The compaction filter drops the record, but an older file may have the key, so a tombstone replaces the record.
     /// </summary>
     WriteTombstone,
 }
@@ -33,7 +33,7 @@ internal sealed class GarbageClassifier : IDisposable
     private readonly ICompactionFilter? _filter;
     private readonly MergingCursor _newer;
     private readonly ByteWriter _lastFiltered = new(); // The last key that the filter has seen.
-    private int _rangeHint; // The search hint for _hidden.
+    private int _rangeHint; // The search hint for _newerRanges.
 
     /// <param name="view">The memtables and tables.</param>
     /// <param name="table">The table.</param>
@@ -47,7 +47,7 @@ internal sealed class GarbageClassifier : IDisposable
         _newer = view.State.OpenNewestRuns(run, view.Sequence);
     }
 
-    /// <summary>Starts at a key, or jumps ahead to it.</summary>
+    /// <summary>Positions the classifier at a key, before the first record or after skipping records.</summary>
     public void SeekTo(ReadOnlySpan<byte> key)
     {
         _newer.Seek(key);
@@ -97,7 +97,7 @@ internal sealed class GarbageClassifier : IDisposable
     }
 
     // Passes a record of another file or memtable to the compaction filter, and ignores the answer. A filter has state,
-    // and may drop a record because of the preceding one, such as a newer version of the same user key.
+    // and may drop a record because of the preceding record, such as a newer version of the same user key.
     private void FeedFilter(SourceCursor other)
     {
         if (_filter is null || !other.IsValid || other.IsTombstone) { return; }

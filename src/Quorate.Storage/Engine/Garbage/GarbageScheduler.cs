@@ -7,12 +7,12 @@ namespace Quorate.Storage.Engine;
 /// Schedules garbage collection, which frees the space of deleted and overwritten rows when no compaction is due. A
 /// pass estimates the garbage by sampling (<see cref="SampleJob"/>), flushes the memtable, and rewrites each table with
 /// enough garbage (a purge, <see cref="PurgeJob"/>). It then collects value files (blob files), which means copying
-/// their live values so that they can be deleted. The pass repeats while the store shrinks. Value files with much
+/// their live values so that the files can be deleted. The pass repeats while the store shrinks. Value files with much
 /// garbage are also collected outside a pass.
 /// </summary>
 internal sealed class GarbageScheduler(EngineOptions options)
 {
-    // A file is rewritten when 1/divisor of it is garbage. The less busy the engine is, the larger the divisor.
+    // A file is rewritten when 1/divisor of its bytes is garbage. The less busy the engine is, the larger the divisor.
     private const int BusyDivisor = 2;
     private const int LargeValueDivisor = 4;
     private const int IdleDivisor = 8;
@@ -22,19 +22,20 @@ internal sealed class GarbageScheduler(EngineOptions options)
 
     private readonly Queue<ulong> _tablesToPurge = []; // The numbers of the tables to purge.
     private readonly ValueCollector _values = new(options);
-    private Step _step; // It is Step.Wait if and only if a SampleJob is running.
+    private Step _step; // The step is Step.Wait if and only if a SampleJob is running.
     private LogIndex _flushThrough; // Step.Flush ends once the engine has flushed this index.
     private int _divisor = MaxDivisor;
     private long _diskBytesAtSample; // The size on disk when the last SampleJob started.
-    private long _puts; // Since the last pass began.
+    private long _puts; // The number of puts since the last pass began.
     private long _estimatedGarbage; // An estimate of the garbage that those puts have left.
     private ulong _sampleCount;
-    private bool _isPassDue = true; // A pass is due. Initially true, because garbage survives a restart.
+    private bool _isPassDue = true; // Initially true, because garbage survives a restart.
     private bool _isShortOfSpace;
     private bool _hasCompactionFailed;
     private bool _hasCollectionFailed;
-    private bool _isCollecting; // The last purge that was returned collects value files.
-    private bool _isAfterFullCompaction; // Large values are then collected as in an idle store.
+    private bool _isCollecting; // True if the last purge that was returned collects value files.
+    // After a full compaction, large values are collected at the threshold of an idle store.
+    private bool _isAfterFullCompaction;
     private ValueErasure _erasure;
 
     // The steps of a pass. SurveyAll samples the memtables and tables, and SurveyFiles only the tables. Flush waits for
@@ -143,7 +144,7 @@ internal sealed class GarbageScheduler(EngineOptions options)
             return false;
         }
 
-        // Only flushed records may justify dropping older ones, so flush first and then sample again.
+        // Only flushed records may justify dropping older records, so flush first and then sample again.
         if (job.IncludesMemTables && (job.HasMemTableGarbage || job.TablesToPurge.Any()))
         {
             (_step, _flushThrough) = (Step.Flush, applied);
@@ -156,7 +157,7 @@ internal sealed class GarbageScheduler(EngineOptions options)
     }
 
     /// <summary>
-    /// Returns the table to purge next, or null. It returns the same one until <see cref="OnPurgeDone"/>.
+    /// Returns the table to purge next, or null. It returns the same table until <see cref="OnPurgeDone"/>.
     /// </summary>
     public (TableFile Table, int Level, ImmutableArray<ulong> Evacuated)? NextPurge(TableSet tables)
     {
@@ -185,12 +186,13 @@ internal sealed class GarbageScheduler(EngineOptions options)
         return null;
     }
 
-    /// <summary>As <see cref="NextPurge"/>, but returns only purges that collect value files.</summary>
+    /// <summary>Like <see cref="NextPurge"/>, but returns only purges that collect value files.</summary>
     public (TableFile Table, int Level, ImmutableArray<ulong> Evacuated)? NextValuePurge(
         TableSet tables, int divisor = BusyDivisor)
     {
         // Bulk values, such as Kafka batches, are mostly deleted in the order of writing, so their files become
-        // unreferenced without copying. Other separated ("large") values are not, so they are collected sooner.
+        // unreferenced without copying. Other separated ("large") values are deleted in no particular order, so they
+        // are collected sooner.
         if (tables.HasLargeValues)
         {
             divisor = Math.Max(divisor, _isAfterFullCompaction ? IdleDivisor : LargeValueDivisor);

@@ -9,14 +9,16 @@ namespace Quorate.Storage.Engine;
 /// <param name="context">The engine's context.</param>
 /// <param name="view">A snapshot of the flushed state. The job disposes it.</param>
 /// <param name="table">The table.</param>
-/// <param name="level">Its level.</param>
+/// <param name="level">The table's level.</param>
 /// <param name="collectedFiles">
-/// The value files (blob files) that are being garbage collected. The job copies the table's values from them to new
-/// files.
+/// The value files (blob files) that are being garbage collected. The job copies the table's values from those files to
+/// new value files.
 /// </param>
-/// <param name="number">The new table's number. In level 0 it is greater than those of all existing files.</param>
+/// <param name="number">
+/// The new table's number. In level 0 it is greater than the numbers of all existing files.
+/// </param>
 /// <param name="reservedNumbers">
-/// How many file numbers it may use. All but the first are for further value files.
+/// How many file numbers the job may use. All but the first are for additional value files.
 /// </param>
 internal sealed class PurgeJob(
     EngineContext context, ReadView view, TableFile table, int level, ImmutableArray<ulong> collectedFiles,
@@ -95,9 +97,9 @@ internal sealed class PurgeJob(
         return false;
     }
 
-    // Level 0 is ordered by file number, so there the new table becomes the newest. It shares no key with the files
-    // that were newer, but its range tombstones would now cover their records. This method copies those records into
-    // the new table, where they stay visible: a range tombstone never covers records of its own file.
+    // Level 0 is ordered by file number, so in level 0 the new table becomes the newest file. It shares no key with the
+    // files that were newer, but its range tombstones would now cover their records. This method copies those records
+    // into the new table, where they stay visible: a range tombstone never covers records of its own file.
     private void CopyCoveredRecords(MergingCursor newer, ref int range, ReadOnlySpan<byte> before)
     {
         KeyRanges ranges = Outputs.RangeTombstones;

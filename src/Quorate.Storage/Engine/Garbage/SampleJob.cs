@@ -4,8 +4,8 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Samples blocks to estimate which tables hold enough garbage to be worth a rewrite (a <see cref="PurgeJob"/>). It
-/// writes nothing. A small first sample finds the candidates, and a larger one measures each. Garbage includes the
-/// separated values of dropped records, which lie in value files (blob files).
+/// writes nothing. A small first sample finds the candidates, and a larger second sample measures each candidate.
+/// Garbage includes the separated values of dropped records, which lie in value files (blob files).
 /// </summary>
 /// <param name="context">The engine's context.</param>
 /// <param name="view">The memtables and tables to sample. The job disposes it.</param>
@@ -13,10 +13,11 @@ namespace Quorate.Storage.Engine;
 /// <param name="seed">The seed for the random choice of blocks.</param>
 internal sealed class SampleJob(EngineContext context, ReadView view, int divisor, ulong seed) : EngineJob
 {
-    private const int MaxSamples = 256; // Blocks of the whole store, in the first sample.
+    private const int MaxSamples = 256; // The maximum number of blocks in the first sample of the whole store.
     private const int MinSamples = 32;
-    private const int TableSamples = 64; // Blocks of a table in which the first sample found garbage.
-    private const int MaxTableSamples = 1024; // The limit for a table that points to many values.
+    private const int TableSamples = 64; // The minimum number of blocks in the second sample of a candidate table.
+    // The maximum number of blocks in that second sample. A table that points to many values reaches it.
+    private const int MaxTableSamples = 1024;
     private const int MaxTablesToPurge = 32;
     private const int NodeBytes = 40; // A memtable's overhead for each record.
 
@@ -28,14 +29,16 @@ internal sealed class SampleJob(EngineContext context, ReadView view, int diviso
 
     public override bool IsLowPriority => true;
 
-    /// <summary>The numbers of the tables to purge. Those that need the least space come first.</summary>
+    /// <summary>
+    /// The numbers of the tables to purge. The tables whose purge needs the least disk space come first.
+    /// </summary>
     public IEnumerable<ulong> TablesToPurge =>
         _tablesToPurge.OrderBy(static entry => entry.LiveBytes).Select(static entry => entry.Number);
 
     /// <summary>True if the estimate includes the records that the memtables delete or overwrite.</summary>
     public bool IncludesMemTables { get; } = !view.State.MemTables.IsEmpty;
 
-    /// <summary>True if the memtable holds much garbage for the size of the store.</summary>
+    /// <summary>True if the memtable holds much garbage relative to the size of the store.</summary>
     public bool HasMemTableGarbage { get; private set; }
 
     private long MinBytes => context.Options.MinGarbageBytes;

@@ -4,15 +4,15 @@ namespace Quorate.Storage.Engine;
 
 /// <summary>
 /// Chooses the value files (blob files) for garbage collection. A file is deleted only when no table points into it,
-/// and with random keys nearly every table does. Collection therefore works in rounds. A round chooses several files,
-/// and rewrites each table that points into them (a purge, <see cref="PurgeJob"/>), which copies the live values to new
-/// files. A value is dead if no table points to it.
+/// and with random keys nearly every table points into every file. Collection therefore works in rounds. A round
+/// chooses several files, and rewrites each table that points into them (a purge, <see cref="PurgeJob"/>), which copies
+/// the live values to new files. A value is dead if no table points to it.
 /// </summary>
 internal sealed class ValueCollector(EngineOptions options)
 {
     private const int RoundDivisor = 8; // A round normally copies up to an eighth of the live values.
-    private const int SmallDivisor = 4; // A file below a quarter of the target size is merged with others.
-    private const int MaxCopiedFiles = 16; // One compaction may copy this many times the target size.
+    private const int SmallDivisor = 4; // A file below a quarter of FileBytes is merged with other files.
+    private const int MaxCopiedFiles = 16; // One compaction may copy up to this many times FileBytes.
 
     // The last arguments for which Next found no work.
     private (TableSet Tables, int Divisor, bool IsShortOfSpace)? _lastWithoutWork;
@@ -28,7 +28,8 @@ internal sealed class ValueCollector(EngineOptions options)
 
     /// <summary>
     /// Returns the sorted numbers of the files whose values a compaction copies into new, larger files. This limits the
-    /// total number of value files and the number that one table points into. Both would otherwise grow with the store.
+    /// total number of value files and the number that one table points into. Both numbers would otherwise grow with
+    /// the store.
     /// </summary>
     public static ImmutableArray<ulong> FilesToCopy(
         Compaction compaction, EngineOptions options, ImmutableSortedSet<ulong> corruptFiles)
@@ -53,7 +54,7 @@ internal sealed class ValueCollector(EngineOptions options)
             bytes += use.Bytes;
         }
 
-        // A file is included only if the smaller ones add up to half of its size, so that each value is copied only a
+        // A file is included only if the smaller files add up to half of its size, so that each value is copied only a
         // few times.
         for (; chosen.Count > 0 && 3 * chosen[^1].Bytes > 2 * bytes; chosen.RemoveAt(chosen.Count - 1))
         {
@@ -80,7 +81,7 @@ internal sealed class ValueCollector(EngineOptions options)
     public void MarkForErasure(TableSet tables) =>
         _toErase = [.. tables.Values.WithGarbage.Select(static entry => entry.File.Number)];
 
-    /// <summary>Starts a round with some of the marked files. Returns false if none is left.</summary>
+    /// <summary>Starts a round with some of the marked files. Returns false if no marked file is left.</summary>
     public bool TryBeginErasure(TableSet tables)
     {
         if (_toErase.IsEmpty) { return false; }
@@ -102,7 +103,7 @@ internal sealed class ValueCollector(EngineOptions options)
         return files.Count > 0;
     }
 
-    /// <summary>Ends the round, so that the next one can be smaller.</summary>
+    /// <summary>Ends the round, so that the next round can be smaller.</summary>
     public void AbandonRound() => RoundFiles = [];
 
     /// <summary>Excludes a damaged file from now on. Returns false if it was already excluded.</summary>
@@ -118,8 +119,9 @@ internal sealed class ValueCollector(EngineOptions options)
 
     private long RoundBytes(TableSet tables) => Math.Max(2L * options.FileBytes, tables.ValueBytes / RoundDivisor);
 
-    // Chooses the files of a round. It doubles the round until the freed bytes justify rewriting the tables, which may
-    // hold many small rows. If disk space is low, it starts with a smaller round and stops at about the normal size.
+    // Chooses the files of a round. It doubles the size of the round until the freed bytes justify rewriting the
+    // tables, which may hold many small rows. If disk space is low, it starts with a smaller round and stops at about
+    // the normal size.
     private ImmutableArray<ulong> ChooseRoundFiles(TableSet tables, int divisor, bool isShortOfSpace)
     {
         long normalBytes = RoundBytes(tables);

@@ -17,7 +17,7 @@ public static class EngineAudit
     /// <param name="directory">The engine's directory.</param>
     /// <param name="verifyContent">True to verify every block and value.</param>
     /// <param name="onError">Receives the error of each file that is damaged or unreadable.</param>
-    /// <param name="isCancelled">Called between short steps. Returning true ends the check.</param>
+    /// <param name="isCancelled">Called between short steps. If it returns true, the check ends.</param>
     /// <returns>False if the check ended early.</returns>
     /// <exception cref="IOException">The manifest is damaged or unreadable.</exception>
     public static bool Check(
