@@ -586,7 +586,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// </summary>
     public bool IsRemovedFrom(ShardId shard) => _core.IsRemovedFrom(shard);
 
-    /// <summary>True while the files of removed replicas are waiting to be deleted. Thread-safe.</summary>
+    /// <inheritdoc cref="NodeCore.IsDeletingReplicas"/>
     public bool IsDeletingReplicas => _core.IsDeletingReplicas;
 
     /// <summary>

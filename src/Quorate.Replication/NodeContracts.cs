@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 
 /// <summary>A shard's configuration at its creation.</summary>
 /// <param name="Shard">The shard's id.</param>
-/// <param name="Machine">The catalog id of its state machine.</param>
+/// <param name="Machine">The catalog ID of the shard's state machine.</param>
 /// <param name="Voters">
 /// The initial voters. Empty on a node that joins later, which learns the membership from the leader.
 /// </param>
@@ -29,7 +29,7 @@ public sealed record DirectoryOwner(ClusterId Cluster, NodeId Node, bool HasData
 /// <summary>The configuration of a node. It is read once, at startup.</summary>
 public sealed record NodeConfig
 {
-    /// <summary>The maximum of <see cref="Loops"/>.</summary>
+    /// <summary>The maximum value of <see cref="Loops"/>.</summary>
     public const int MaxLoops = 32;
 
     /// <summary>The id of the node's cluster.</summary>
@@ -42,30 +42,32 @@ public sealed record NodeConfig
     public required ImmutableArray<ShardDescriptor> Bootstrap { get; init; }
 
     /// <summary>
-    /// Creates a shard's state machine from a catalog id; null if this build lacks that id. Any thread.
+    /// Creates a shard's state machine from a catalog ID. Returns null if this build does not support that ID. The
+    /// function must be thread-safe.
     /// </summary>
     public required Func<ShardId, int, IStateMachine?> Machines { get; init; }
 
     /// <summary>
     /// The catalog id of the cluster group's state machine. That group takes over the member and keyspace records once
-    /// all members support it. Default: 0, the records stay in the first shard.
+    /// all members support the cluster group. Default: 0, which means that the records stay in the first shard.
     /// </summary>
     public int ClusterMachine { get; init; }
 
     /// <summary>
     /// The number of event loops. Loop 0, the system loop, serves the system shards: the cluster group (the Raft group
-    /// of the cluster's metadata) and <c>default</c>. It may change at any start. Default: 1.
+    /// of the cluster's metadata) and <c>default</c>. The count may change between restarts. Default: 1.
     /// </summary>
     public int Loops { get; init; } = 1;
 
     /// <summary>
-    /// How long one iteration of an event loop applies entries before it handles new input. Default: 1,000.
+    /// The time budget for applying entries in one iteration of an event loop, after which the loop handles new input.
+    /// Default: 1,000 microseconds.
     /// </summary>
     public long TurnMicroseconds { get; init; } = 1000;
 
     /// <summary>
-    /// The target size of the data shards' WAL batches in one fsync. Those of system shards are always included.
-    /// Default: 2 MiB.
+    /// The target for the total size of the data shards' WAL batches in one fsync. The batches of the system shards are
+    /// always included. Default: 2 MiB.
     /// </summary>
     public long SyncBytes { get; init; } = 2 * 1024 * 1024;
 
@@ -80,34 +82,43 @@ public sealed record NodeConfig
     /// </summary>
     public RaftOptions Raft { get; init; } = new() { HeartbeatTicks = 10, ElectionTicks = 100 };
 
-    /// <summary>Sizes of the write-ahead log.</summary>
+    /// <summary>The size settings of the write-ahead log.</summary>
     public WalOptions Wal { get; init; } = new();
 
-    /// <summary>Sizes of the engines.</summary>
+    /// <summary>The size settings of the storage engines.</summary>
     public EngineOptions Engine { get; init; } = new();
 
     /// <summary>
-    /// The size of the block cache, which all shards share. Writes use it too, because each reads its key's last
-    /// version. Default: 64 MiB.
+    /// The size of the block cache, which all shards share. Writes use the cache too, because each write reads the
+    /// latest version of its key. Default: 64 MiB.
     /// </summary>
     public long BlockCacheBytes { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>The memory budget for all memtables. The in-memory logs get the same amount. 0: no limit.</summary>
+    /// <summary>
+    /// The memory budget for all memtables. The in-memory logs have a separate budget of the same size. Default: 0,
+    /// which means no limit.
+    /// </summary>
     public long WriteMemoryBytes { get; init; }
 
-    /// <summary>The rate at which the tables of all shards are scrubbed in the background. Default: 0, never.</summary>
+    /// <summary>
+    /// The rate at which the tables of all shards are scrubbed in the background. Default: 0, which disables scrubbing.
+    /// </summary>
     public long ScrubBytesPerSecond { get; init; }
 
-    /// <summary>The ticks between the end of one scrub pass and the next. Default: 360,000 (one hour).</summary>
+    /// <summary>
+    /// The ticks between the end of one scrub pass and the start of the next pass. Default: 360,000 (one hour).
+    /// </summary>
     public long ScrubTicks { get; init; } = 360_000;
 
     /// <summary>
-    /// The length of a tick. Default: 10, a tenth of a heartbeat interval, so that the randomized timeouts of nodes
-    /// differ.
+    /// The length of a tick. Default: 10 ms, a tenth of a heartbeat interval, so that the nodes' randomized timeouts
+    /// have enough resolution to differ.
     /// </summary>
     public int TickMilliseconds { get; init; } = 10;
 
-    /// <summary>The timeout of a request. Default: 700 (7 s), etcd's 5 s plus two election timeouts.</summary>
+    /// <summary>
+    /// The timeout of a request, in ticks. Default: 700 (7 s), which is etcd's 5 s plus two election timeouts.
+    /// </summary>
     public int RequestTicks { get; init; } = 700;
 
     /// <summary>Ticks that an fsync of the log may take before the disk counts as stalled. Default: 500.</summary>
@@ -115,19 +126,19 @@ public sealed record NodeConfig
 
     /// <summary>
     /// The maximum ticks for which a restarted member waits to learn whether a forced recovery has declared it lost,
-    /// before it campaigns. Default: 0, it does not wait.
+    /// before it campaigns. Default: 0, which means that the member does not wait.
     /// </summary>
     public long StartWaitTicks { get; init; }
 
     /// <summary>
-    /// True if one voter of each new group campaigns until a quorum answers. Default: false; the groups of
-    /// <see cref="Bootstrap"/> then wait for an election timeout, and a voter of the others tries once.
+    /// True if one voter of each new group campaigns repeatedly until a quorum answers. Default: false. The groups of
+    /// <see cref="Bootstrap"/> then wait for an election timeout, and in other groups, one voter campaigns once.
     /// </summary>
     public bool CampaignsOnCreation { get; init; }
 
     /// <summary>
-    /// True if a member keeps transferring its leaderships while its disk is nearly full. Default: true. It is false in
-    /// the simulator's recorded seeds.
+    /// True if a member keeps transferring its leaderships while its disk is nearly full. Default: true. The simulator
+    /// sets this to false for older recorded seeds, so that their runs stay reproducible.
     /// </summary>
     public bool TransfersLeadershipWhileFull { get; init; } = true;
 
@@ -148,8 +159,9 @@ public sealed record NodeConfig
     public long MaxWaitingBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// The bytes per second that a shard's leader proposes once flushes or compactions begin to fall behind. The rate
-    /// drops to an eighth as they fall further behind. Default: 16 MiB.
+    /// The rate, in bytes per second, to which a shard's leader throttles proposals once flushes or compactions begin
+    /// to fall behind. The rate drops to an eighth of this value as the flushes or compactions fall further behind.
+    /// Default: 16 MiB.
     /// </summary>
     public long ThrottledBytesPerSecond { get; init; } = 16L * 1024 * 1024;
 
@@ -161,12 +173,14 @@ public sealed record NodeConfig
 
     /// <summary>
     /// The total size that the in-memory logs may reach while they retain entries for followers that receive snapshots.
-    /// Each shard may always retain <see cref="ShardCatchUpLogBytes"/>. Default: 0, only that amount.
+    /// Each shard may always retain <see cref="ShardCatchUpLogBytes"/>. Default: 0, which allows each shard only that
+    /// amount.
     /// </summary>
     public long CatchUpLogBytes { get; init; }
 
     /// <summary>
-    /// Eight times <see cref="LogRetainBytes"/>, capped by <see cref="CatchUpLogBytes"/> if that is set.
+    /// The log size that each shard may always retain for a follower that receives a snapshot: eight times
+    /// <see cref="LogRetainBytes"/>, capped by <see cref="CatchUpLogBytes"/> if that limit is set.
     /// </summary>
     internal long ShardCatchUpLogBytes =>
         CatchUpLogBytes > 0 ? Math.Min(8 * LogRetainBytes, CatchUpLogBytes) : 8 * LogRetainBytes;
@@ -180,12 +194,15 @@ public sealed record NodeConfig
     /// <summary>The deduplication window, in entries. Default: 10,000, a few seconds at full load.</summary>
     public int DedupeEntries { get; init; } = 10_000;
 
-    /// <summary>The ticks between the starts of two consistency checks of a shard. Default: 0, never.</summary>
+    /// <summary>
+    /// The ticks between the starts of two consistency checks of a shard. Default: 0, which disables the periodic
+    /// checks.
+    /// </summary>
     public long CheckTicks { get; init; }
 
     /// <summary>
-    /// The interval between consistency checks if the state machine has discarded data since the last one. Default: 0,
-    /// never.
+    /// The ticks between two consistency checks if the state machine has discarded data since the last check. Default:
+    /// 0, which disables these checks.
     /// </summary>
     public long CheckTicksAfterDiscard { get; init; }
 
@@ -199,7 +216,8 @@ public sealed record NodeConfig
     public long CheckSliceBytes { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// The node's settings for replica placement. Default: null, it neither reports its load nor plans.
+    /// The node's settings for replica placement. Default: null, which means that the node neither reports its load nor
+    /// plans moves.
     /// </summary>
     public PlacementConfig? Placement { get; init; }
 
@@ -210,8 +228,8 @@ public sealed record NodeConfig
     public long IdleCloseTicks { get; init; } = 1_000;
 
     /// <summary>
-    /// The ticks between two checks for garbage in a shard's files, or a fifth of that while the disk is nearly full.
-    /// Default: 1,000 (10 s).
+    /// The ticks between two checks for garbage in a shard's files. The checks run five times as often while disk space
+    /// is short. Default: 1,000 (10 s).
     /// </summary>
     public long GarbageCheckTicks { get; init; } = 1_000;
 
@@ -219,8 +237,8 @@ public sealed record NodeConfig
     public long FlushAsleepTicks { get; init; } = 60_000;
 
     /// <summary>
-    /// Runs independent actions, returns when all are done, and rethrows a failure. A host with threads may run them in
-    /// parallel. Default: sequentially.
+    /// Runs independent actions, returns when all actions are done, and rethrows a failure. A multithreaded host may
+    /// run the actions in parallel. By default, they run sequentially.
     /// </summary>
     public Action<IReadOnlyList<Action>> RunInParallel { get; init; } = static actions =>
     {
@@ -228,24 +246,29 @@ public sealed record NodeConfig
     };
 
     /// <summary>
-    /// Returns true if a nearly full disk still has room for the writes of the keyspace <c>default</c>. Any thread.
-    /// Default: false.
+    /// Returns true if a nearly full disk still has room for the writes of the keyspace <c>default</c>. The function
+    /// must be thread-safe. The default function returns false.
     /// </summary>
     public Func<bool> HasSpaceForDefault { get; init; } = static () => false;
 
-    /// <summary>Wraps the data directory for <see cref="INodeVolumes.Files"/>. Default: it is used as it is.</summary>
+    /// <summary>
+    /// Wraps the data directory for <see cref="INodeVolumes.Files"/>. By default, the directory is not wrapped.
+    /// </summary>
     public Func<IFileSystem, IFileSystem> VolumeFiles { get; init; } = static files => files;
 
     /// <summary>
     /// True if a background job renames damaged files, because the file system refuses the rename while a read view has
-    /// them open. Default: false, they are renamed at once.
+    /// the files open. Default: false, which means that the files are renamed immediately.
     /// </summary>
     public bool DefersQuarantine { get; init; }
 
     /// <summary>The simulator's fault injection. Default: null, as in production.</summary>
     public Buggify? Buggify { get; init; }
 
-    /// <summary>True in simulations and tests, so that a late read of a payload fails. Default: false.</summary>
+    /// <summary>
+    /// True to overwrite freed payload buffers, so that a use after free is detected. For simulations and tests.
+    /// Default: false.
+    /// </summary>
     public bool OverwritesFreedPayloads { get; init; }
 
     /// <summary>
@@ -256,7 +279,7 @@ public sealed record NodeConfig
 
     /// <summary>
     /// For the simulator, whose nodes exist before they become members: returns the id of the next member to add, which
-    /// must never have been used. Default: null, ids are random.
+    /// must never have been used. Default: null, which means that the IDs are random.
     /// </summary>
     public Func<NodeId>? NewNodeId { get; init; }
 
@@ -270,34 +293,35 @@ public enum RequestOutcome
     /// <summary>The command was applied, or the view may be read.</summary>
     Done,
 
-    /// <summary>No leader was found in time. Nothing happened.</summary>
+    /// <summary>No leader was found in time. The request had no effect.</summary>
     NoLeader,
 
-    /// <summary>Too many requests are pending. Nothing happened.</summary>
+    /// <summary>Too many requests are pending. The request had no effect.</summary>
     TooBusy,
 
-    /// <summary>The disk is nearly full. Nothing happened.</summary>
+    /// <summary>The disk is nearly full. The request had no effect.</summary>
     NoSpace,
 
-    /// <summary>This node has no such shard. Nothing happened.</summary>
+    /// <summary>This node has no such shard. The request had no effect.</summary>
     NoShard,
 
-    /// <summary>The node is stopping. Nothing happened.</summary>
+    /// <summary>The node is stopping. The request had no effect.</summary>
     Stopping,
 
     /// <summary>
-    /// The request timed out or the node stopped after the command was sent. It may still take effect.
+    /// The request timed out or the node stopped after the command was sent. The command may still take effect.
     /// </summary>
     Unknown,
 
-    /// <summary>The keyspace has reached its quota. Nothing happened.</summary>
+    /// <summary>The keyspace has reached its quota. The request had no effect.</summary>
     OverQuota,
 }
 
 /// <summary>
-/// Identifies a command in its shard's log, so that it takes effect at most once, whichever members send it.
+/// Identifies a command in its shard's log, so that the command takes effect at most once, regardless of which members
+/// send it.
 /// </summary>
-/// <param name="Session">The run of the node that admitted the command.</param>
+/// <param name="Session">Identifies the incarnation of the node that admitted the command.</param>
 /// <param name="Sequence">The command's number within that session.</param>
 /// <param name="First">That node's commit index at admission. Only a later entry can hold the command.</param>
 /// <param name="Level">That node's feature level. See <see cref="FeatureLevel.FloorOf"/>.</param>
@@ -305,8 +329,8 @@ public readonly record struct CommandIdentity(
     ulong Session, ulong Sequence, LogIndex First, int Level = FeatureLevel.First);
 
 /// <summary>
-/// A pending command. The node calls <see cref="Complete"/> exactly once, on its loop, unless another member takes the
-/// command over (<see cref="TryHandOff"/>).
+/// A pending command. The node calls <see cref="Complete"/> exactly once, on the shard's event loop, unless the command
+/// is forwarded to another member (<see cref="TryHandOff"/>).
 /// </summary>
 public abstract class ProposeRequest
 {
@@ -314,46 +338,50 @@ public abstract class ProposeRequest
     public required ShardId Shard { get; set; }
 
     /// <summary>
-    /// The command. It is not copied, so it must not change until completion, or ever if
-    /// <see cref="IsStillReferenced"/>.
+    /// The command. The bytes are not copied, so they must not change until the request completes. If
+    /// <see cref="IsStillReferenced"/> is true at completion, the bytes must never change.
     /// </summary>
     public required ReadOnlyMemory<byte> Command { get; set; }
 
     /// <summary>
-    /// True if the node's queues still refer to this request or its command, as they do if it was resent while its
-    /// entry was being applied. The caller must then reuse neither. Valid within <see cref="Complete"/>.
+    /// True if the node's queues still refer to this request or its command. That happens if the command was resent
+    /// while its entry was being applied. The caller must then reuse neither the request nor the command's buffer.
+    /// Valid within <see cref="Complete"/>.
     /// </summary>
     public bool IsStillReferenced => IsQueued || LeaderQueueReferences > 0;
 
     /// <summary>
-    /// The index of the entry that held the command; zero if none did or it is unknown. Valid within
-    /// <see cref="Complete"/>.
+    /// The index of the entry that held the command; zero if there was no such entry or the entry is unknown. Valid
+    /// within <see cref="Complete"/>.
     /// </summary>
     public LogIndex Entry { get; internal set; }
 
     /// <summary>The identity of a command that another member has admitted before; null for a new command.</summary>
     public CommandIdentity? Identity { get; set; }
 
-    /// <summary>The ordered stream of commands that this one belongs to; null if it may be reordered.</summary>
+    /// <summary>The ordered sequence to which this command belongs; null if the command may be reordered.</summary>
     public CommandOrder? Order { get; set; }
 
     /// <summary>
-    /// Called when the shard's replica has left this node. The caller may pass the command to another member, but only
-    /// under the given identity.
+    /// Called when the shard's replica has been removed from this node. The implementation may forward the command to
+    /// another member, but only under the given identity.
     /// </summary>
     /// <param name="identity">The identity that the command must keep.</param>
     /// <param name="wasSent">True if the command may already be in the log.</param>
-    /// <returns>False if no other member takes over. <see cref="Complete"/> is then called.</returns>
+    /// <returns>False if the command is not forwarded. The node then calls <see cref="Complete"/>.</returns>
     public virtual bool TryHandOff(in CommandIdentity identity, bool wasSent) => false;
 
     /// <summary>
-    /// False if the caller has no memory for a large reply. The outcome is then Unknown. Must be fast.
+    /// Returns false if the requester has no memory for a large reply. The outcome is then Unknown. Must return
+    /// quickly.
     /// </summary>
     public virtual bool AdmitsReply(int bytes) => true;
 
-    /// <summary>Receives the outcome. It must be fast and must not throw.</summary>
-    /// <param name="outcome">What happened.</param>
-    /// <param name="reply">The state machine's reply, if the outcome is Done. It is valid only in the call.</param>
+    /// <summary>Receives the outcome. Must return quickly, and must not throw.</summary>
+    /// <param name="outcome">The request's outcome.</param>
+    /// <param name="reply">
+    /// The state machine's reply, if the outcome is Done. The span is valid only during the call.
+    /// </param>
     public abstract void Complete(RequestOutcome outcome, ReadOnlySpan<byte> reply);
 
     // The node's bookkeeping for a pending request.
@@ -372,17 +400,17 @@ public abstract class ProposeRequest
     // The number of copies of the command in the leader's queues.
     internal int LeaderQueueReferences { get; set; }
 
-    // The sequence number of its predecessor in its order; 0 once that is applied.
+    // The sequence number of the previous request in the same CommandOrder; 0 once that request is applied.
     internal ulong Predecessor { get; set; }
 
-    // The sequence number of the next request in its order; 0 if there is none yet.
+    // The sequence number of the next request in the same CommandOrder; 0 if there is no such request yet.
     internal ulong Successor { get; set; }
 
-    // True while the request is out of the send queue, until its predecessor is sent or completed.
+    // True while the request is kept out of the send queue, because its predecessor must be sent or completed first.
     internal bool IsParked { get; set; }
 
-    // Fails a request that had no effect, and marks its CommandOrder as broken, so that no later request in it takes
-    // effect.
+    // Fails a request that had no effect, and marks its CommandOrder as broken, so that no later request in that
+    // sequence takes effect.
     internal void Reject(RequestOutcome outcome)
     {
         Order?.MarkBroken();
@@ -390,35 +418,33 @@ public abstract class ProposeRequest
     }
 }
 
-/// <summary>A pending read. The node calls <see cref="Complete"/> exactly once, on its loop.</summary>
+/// <summary>A pending read. The node calls <see cref="Complete"/> exactly once, on the shard's event loop.</summary>
 public abstract class ReadRequest
 {
     /// <summary>The shard.</summary>
     public required ShardId Shard { get; set; }
 
-    /// <summary>
-    /// False if the caller has no memory for a large reply. The outcome is then Unknown. Must be fast.
-    /// </summary>
+    /// <summary>The node never calls this method for a read. See <see cref="ProposeRequest.AdmitsReply"/>.</summary>
     public virtual bool AdmitsReply(int bytes) => true;
 
-    /// <summary>Receives the outcome. It must be fast and must not throw.</summary>
-    /// <param name="outcome">What happened.</param>
+    /// <summary>Receives the outcome. Must return quickly, and must not throw.</summary>
+    /// <param name="outcome">The read's outcome.</param>
     /// <param name="view">The view, which the receiver must dispose; null unless the outcome is Done.</param>
     public abstract void Complete(RequestOutcome outcome, IReadView? view);
 
     /// <summary>
-    /// The consistency level. A bounded read is served as linearizable here, because the caller has already failed to
-    /// serve it locally.
+    /// The consistency level. A bounded-staleness read is served as a linearizable read here, because the caller has
+    /// already failed to serve the read locally.
     /// </summary>
     public ReadLevel Level { get; set; }
 
-    /// <summary>The consistency level that was provided. It is set before a successful completion.</summary>
+    /// <summary>The consistency level that was provided. Set before a successful completion.</summary>
     public ServedLevel Served { get; internal set; }
 
     /// <summary>
-    /// This node's estimate of the shard's clock (<see cref="CommittedCommand.Clock"/>), in milliseconds. It is set
-    /// before a successful completion. A follower's estimate lags by the replication delay, and keeps advancing without
-    /// a leader.
+    /// This node's estimate of the shard's clock (<see cref="CommittedCommand.Clock"/>), in milliseconds. The estimate
+    /// is set before a successful completion. A follower's estimate lags by the replication delay, and keeps advancing
+    /// without a leader.
     /// </summary>
     public long Clock { get; internal set; }
 
@@ -427,7 +453,9 @@ public abstract class ReadRequest
     internal long FallbackTick { get; set; }
 }
 
-/// <summary>A pending leadership transfer. The node calls <see cref="Complete"/> at most once, on its loop.</summary>
+/// <summary>
+/// A pending leadership transfer. The node calls <see cref="Complete"/> at most once, on the shard's event loop.
+/// </summary>
 public abstract class LeadershipTransferRequest
 {
     /// <summary>The shard.</summary>
@@ -437,7 +465,7 @@ public abstract class LeadershipTransferRequest
     public required NodeId To { get; init; }
 
     /// <summary>
-    /// Receives the outcome: true if that member is now the leader. It must be fast and must not throw.
+    /// Receives the outcome: true if that member is now the leader. Must return quickly, and must not throw.
     /// </summary>
     public abstract void Complete(bool isDone);
 
@@ -445,24 +473,31 @@ public abstract class LeadershipTransferRequest
 }
 
 /// <summary>
-/// A background job, which has immutable input and touches only files. The host runs it on any thread, and then calls
-/// <see cref="ShardLoop.JobDone"/>.
+/// A background job, which has immutable input and touches only files. The host runs the job on an arbitrary thread,
+/// and then calls <see cref="ShardLoop.JobDone"/>.
 /// </summary>
 public abstract class NodeJob
 {
     /// <summary>The name for logs and traces.</summary>
     public abstract string Name { get; }
 
-    /// <summary>True for a compaction. Nothing waits for it yet, so requests and other jobs have priority.</summary>
+    /// <summary>
+    /// True for a low-priority job: a compaction, or a garbage collection job that samples or rewrites tables. Such a
+    /// job is not urgent, so requests and other jobs have priority, and the host may throttle the job.
+    /// </summary>
     public virtual bool IsCompaction => false;
 
-    /// <summary>The index of the loop to which the job returns.</summary>
+    /// <summary>
+    /// The index of the event loop that started the job, and that is notified when the job completes.
+    /// </summary>
     public int Loop { get; internal set; }
 
     /// <summary>The shard that the job works for; 0 for the node as a whole.</summary>
     public ShardId Shard { get; set; }
 
-    /// <summary>The first shard of that shard's keyspace. Keyspaces take turns at the job threads.</summary>
+    /// <summary>
+    /// The first shard of that shard's keyspace. The job threads serve the keyspaces in round-robin order.
+    /// </summary>
     public ShardId Keyspace { get; set; }
 
     /// <summary>
@@ -470,34 +505,46 @@ public abstract class NodeJob
     /// </summary>
     public bool IsSystem { get; set; }
 
-    /// <summary>Does the work. Exceptions are given to <see cref="ShardLoop.JobDone"/>.</summary>
+    /// <summary>Runs the job. The host passes any exception to <see cref="ShardLoop.JobDone"/>.</summary>
     public abstract void Run();
 }
 
 /// <summary>A change of state that the host logs.</summary>
 /// <param name="Shard">The shard; 0 for the node as a whole.</param>
-/// <param name="Name">Kebab-case and stable: "became-leader", "leader-changed", "snapshot-installed"...</param>
+/// <param name="Name">
+/// A stable name in kebab-case, such as "became-leader", "leader-changed" or "snapshot-installed".
+/// </param>
 /// <param name="Detail">Key=value pairs for people and tools.</param>
 public sealed record NodeEvent(ShardId Shard, string Name, string Detail)
 {
     /// <summary>
-    /// The event name for when a peer ignores this node, because it has recorded another data directory for it.
+    /// The name of the event that is logged when a peer ignores this node, because the peer has recorded a different
+    /// data directory ID for this node.
     /// </summary>
     public const string DirectoryMismatch = "disowned";
 
-    /// <summary>The event name for when a forced recovery has declared this node lost, so that it must stop.</summary>
+    /// <summary>
+    /// The name of the event that is logged when a forced recovery has declared this node lost. The node must then
+    /// stop.
+    /// </summary>
     public const string DeclaredLost = "given-up";
 
-    /// <summary>True if an operator should look at once: data differs, or was lost by a disk.</summary>
+    /// <summary>
+    /// True if the event needs an operator's immediate attention, for example because replicas differ or a disk has
+    /// lost data.
+    /// </summary>
     public bool IsAlarming { get; init; }
 }
 
 /// <summary>The counts of a shard's consistency checks that this member has applied since it started.</summary>
-/// <param name="Rounds">The checks that were begun.</param>
-/// <param name="Mismatches">The replicas, on any member, whose state differed from that of a majority.</param>
-/// <param name="Undecided">The checks in which no majority agreed.</param>
+/// <param name="Rounds">The number of checks that were started.</param>
+/// <param name="Mismatches">
+/// The number of replicas, on any member, whose state differed from the state of a majority.
+/// </param>
+/// <param name="Undecided">The number of checks in which no majority agreed.</param>
 /// <param name="Repairs">
-/// How often this member's replica was quarantined and rebuilt, because it differed or its files were corrupt.
+/// The number of times that this member's replica was quarantined and rebuilt, because its state differed or its files
+/// were corrupt.
 /// </param>
 public readonly record struct CheckCounts(long Rounds, long Mismatches, long Undecided, long Repairs);
 
@@ -513,11 +560,14 @@ public sealed record ShardStatus(
     /// <summary>The size of the obsolete files that open reads still pin.</summary>
     public long HeldBytes { get; init; }
 
-    /// <summary>The part of DiskBytes that is garbage in value files. No quota counts it.</summary>
+    /// <summary>
+    /// The part of DiskBytes that is garbage in value files. These bytes do not count toward a quota.
+    /// </summary>
     public long DeadBytes { get; init; }
 
     /// <summary>
-    /// How far flushes and compactions are behind. Writes are throttled from 500, and refused from 1,000.
+    /// How far flushes and compactions are behind. Writes are throttled at 500 and above, and refused at 1,000 and
+    /// above.
     /// </summary>
     public int WritePressure { get; init; }
 
@@ -533,7 +583,7 @@ public sealed record ShardStatus(
     /// <summary>The replica's vote in its current term, or none.</summary>
     public ReplicaId Vote { get; init; }
 
-    /// <summary>The leader changes since the node started. A re-election in a new term counts too.</summary>
+    /// <summary>The number of leader changes since the node started. A re-election in a new term counts too.</summary>
     public long LeaderChanges { get; init; }
 
     /// <summary>The results of the consistency checks.</summary>
@@ -559,11 +609,12 @@ public sealed record ShardStatus(
     /// <summary>The shard's counts of cross-shard transactions.</summary>
     public TransactionCounts Transactions { get; init; }
 
-    /// <summary>The members that are learners, without those in <see cref="Standbys"/>.</summary>
+    /// <summary>The members that are learners, excluding the members in <see cref="Standbys"/>.</summary>
     public ImmutableArray<NodeId> Learners { get; init; } = [];
 
     /// <summary>
-    /// The full members without a vote. Only the cluster group has any, because it limits its voters.
+    /// The full members without a vote, which are unrelated to the standby region. The list is empty except in the
+    /// cluster group, which limits its number of voters.
     /// </summary>
     public ImmutableArray<NodeId> Standbys { get; init; } = [];
 }

@@ -4,8 +4,8 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Dispatches incoming frames to this loop's replicas, and builds outgoing ones. A frame is a batch of messages (items)
-/// between two nodes. The system loop (loop 0) also handles the items that belong to no replica.
+/// Dispatches incoming frames to this loop's replicas, and builds outgoing frames. A frame is a batch of messages
+/// (items) between two nodes. The system loop (loop 0) also handles the items that belong to no replica.
 /// </summary>
 public sealed partial class ShardLoop
 {
@@ -15,11 +15,13 @@ public sealed partial class ShardLoop
     private readonly List<ulong> _receivedSequences = [];
 
     /// <summary>
-    /// Takes a frame from a peer whose identity the host has checked. Several loops may get the same frame
-    /// (<see cref="NodeCore.LoopsFor"/>), and each reads only its own items.
+    /// Handles a frame from a peer whose identity the host has verified. Several loops may receive the same frame
+    /// (<see cref="NodeCore.LoopsFor"/>), and each loop handles only the items for its own replicas.
     /// </summary>
-    /// <returns>False if the frame is malformed, so that the host must close the connection.</returns>
-    /// <exception cref="DiskException">The peer is new, and the disk failed to record it. This is fatal.</exception>
+    /// <returns>False if the frame is malformed. The host must then close the connection.</returns>
+    /// <exception cref="DiskException">
+    /// The peer is new, and writing its directory ID to disk failed. This error is fatal.
+    /// </exception>
     public bool Receive(NodeId from, ReadOnlyMemory<byte> frame)
     {
         if (frame.Length < PeerFrame.HeaderBytes) { return false; }
@@ -38,14 +40,17 @@ public sealed partial class ShardLoop
         return true;
     }
 
-    /// <summary>The connection to a peer broke. Sleeping replicas find that out at their next check.</summary>
+    /// <summary>
+    /// Reports that the connection to a peer broke. Only awake replicas are notified. Sleeping replicas detect the
+    /// disconnect at their next periodic check.
+    /// </summary>
     public void Disconnected(NodeId peer)
     {
         if (IsSystem) { _member.Peers.Disconnected(peer); }
         foreach (Replica replica in Sleep.Awake) { replica.OnDisconnected(peer); }
     }
 
-    /// <summary>Returns the frame that takes the next item for a peer.</summary>
+    /// <summary>Returns the frame to which the caller appends the next item for a peer.</summary>
     internal ByteWriter FrameTo(NodeId peer, bool isUrgent)
     {
         CheckOwner();
@@ -60,7 +65,8 @@ public sealed partial class ShardLoop
 
     private bool ReceiveForShard(NodeId from, ShardId shard, PeerItem item, ReadOnlyMemory<byte> body)
     {
-        // The system loop also takes the items for shards that have no replica here.
+        // Skip the items of other loops' replicas. The system loop also handles the items for shards that have no
+        // replica on this node.
         if (!_replicas.TryGetValue(shard, out Replica? existing) && (!IsSystem || _member.HasReplica(shard)))
         {
             return true;
@@ -81,7 +87,7 @@ public sealed partial class ShardLoop
                 if (!PeerFrame.TryReadForward(body, out _, _received, out int level)) { return false; }
                 RaiseLevel(level);
                 replica?.OnForwarded(from, _received);
-                _received.Clear(); // It refers to the frame.
+                _received.Clear(); // The commands would otherwise keep the frame in memory.
                 return true;
 
             case PeerItem.OrderedForward:

@@ -17,7 +17,10 @@ public sealed partial class ShardLoop
 
     internal KeyspaceList Keyspaces => View.Map.Keyspaces;
 
-    /// <summary>The keyspaces that client requests see now, which may be newer than the view's. Any thread.</summary>
+    /// <summary>
+    /// The keyspaces that client requests currently see, which may be newer than the keyspaces in this loop's view.
+    /// Thread-safe.
+    /// </summary>
     internal KeyspaceList LatestKeyspaces => _member.Keyspaces;
 
     /// <inheritdoc cref="NodeCore.Level"/>
@@ -31,11 +34,12 @@ public sealed partial class ShardLoop
 
     internal NodeVolumes Volumes => _member.VolumeHost;
 
-    /// <summary>The wall-clock time on which the voters agree, as of the last tick; 0 before the first.</summary>
+    /// <summary>The wall-clock time on which the voters agree, as of the last tick; 0 before the first tick.</summary>
     internal long UnixMilliseconds => Now > 0 && View.Clock.UnixOffset is { } offset ? Milliseconds + offset : 0;
 
     /// <summary>
-    /// The agreed time for a new entry. It includes any suspension of the machine since the last tick.
+    /// The agreed time with which a new entry is timestamped. Unlike <see cref="UnixMilliseconds"/>, this time includes
+    /// any suspension of the machine since the last tick.
     /// </summary>
     internal long StampMilliseconds =>
         UnixMilliseconds != 0 && TurnMilliseconds - Milliseconds > 2 * Config.TickMilliseconds
@@ -43,15 +47,15 @@ public sealed partial class ShardLoop
             : UnixMilliseconds;
 
     /// <summary>
-    /// True while a leader must not timestamp an entry, because the member is still polling the clocks.
+    /// True while a leader must not timestamp an entry, because the member is still polling the other voters' clocks.
     /// </summary>
     internal bool AwaitsAgreedTime => Level >= FeatureLevel.AgreedTime && (View.Clock.IsStarting || Now == 0);
 
-    /// <summary>The size of the logs in memory, on all loops.</summary>
+    /// <summary>The total size of the in-memory Raft logs of all loops.</summary>
     internal long LogBytes => _member.Replicas.Sum(static replica => replica.LogBytes);
 
     /// <summary>
-    /// The snapshot bytes that this loop has sent to members that had no replica. Any thread may read it.
+    /// The snapshot bytes that this loop has sent to members that had no replica. Safe to read from any thread.
     /// </summary>
     internal long MovedBytes { get; set; }
 
@@ -71,22 +75,27 @@ public sealed partial class ShardLoop
             foreach (Replica replica in Replicas) { replica.AllowCampaigns(); }
         }
 
-        // A full disk triggers the transfers only once here, so that leadership does not rotate endlessly if the other
-        // disks are full too.
+        // A nearly full disk triggers the leadership transfers only once here, so that leadership does not rotate
+        // endlessly if the other members' disks are nearly full too.
         if ((view.IsStopping && !old.IsStopping) || (view.DiskNearlyFull && !old.DiskNearlyFull))
         {
             TransferAllLeaderships();
         }
     }
 
-    /// <summary>Called on the system loop: runs an action on this loop, after those that were sent before.</summary>
+    /// <summary>
+    /// Runs an action on this loop, after all actions that were posted earlier. Must be called on the system loop.
+    /// </summary>
     internal void RunOnLoop(Action action)
     {
         if (IsSystem) { action(); }
         else { Host.Post(action); }
     }
 
-    /// <summary>Runs an action on the system loop, which may be later.</summary>
+    /// <summary>
+    /// Runs an action on the system loop: immediately if the caller is already on that loop, and otherwise
+    /// asynchronously.
+    /// </summary>
     internal void RunOnSystemLoop(Action action)
     {
         if (IsSystem || _member.ControlTurns.AreDataLoopsPaused) { action(); }
@@ -94,7 +103,7 @@ public sealed partial class ShardLoop
     }
 
     /// <summary>
-    /// Raises the feature level, because an entry or a proposer has shown that all members support it.
+    /// Raises the feature level, because an entry or a proposer has shown that all members support that level.
     /// </summary>
     internal void RaiseLevel(int level)
     {
@@ -113,10 +122,12 @@ public sealed partial class ShardLoop
     internal void OnReplicaRemoved(Replica replica)
     {
         RequestReconcile(replica.Shard);
-        Host.Published(replica.Shard); // Watchers find out that there will be no more changes.
+        Host.Published(replica.Shard); // Tells the watchers that no more changes will follow.
     }
 
-    /// <summary>Asks the node to compare a shard with the map again, because a replica here has changed.</summary>
+    /// <summary>
+    /// Asks the node to compare its replica of a shard with the shard map again, because the replica has changed.
+    /// </summary>
     internal void RequestReconcile(
         ShardId shard) => RunOnSystemLoop(() => _member.Reconciler.ScheduleComparison(shard));
 
@@ -124,16 +135,21 @@ public sealed partial class ShardLoop
     internal void Reclaim(ShardId shard) => RunOnSystemLoop(() => _member.Reclaim(shard, ValueErasure.Large));
 
     /// <summary>
-    /// Registers a standby replica (a non-voting one in another region) whose <see cref="StandbyGate"/> holds back an
-    /// entry until another shard has applied more entries.
+    /// Registers a standby replica (a non-voting replica in another region) whose <see cref="StandbyGate"/> holds back
+    /// an entry until another shard has applied more entries.
     /// </summary>
     internal void AwaitOtherShards(ShardId shard) => RunOnSystemLoop(() => _member.Standby.RecordBlocked(shard));
 
-    /// <summary>Queries other standby members for the progress of the shards that such a gate waits for.</summary>
+    /// <summary>
+    /// Queries other standby members for the progress of the shards that a <see cref="StandbyGate"/> waits for.
+    /// </summary>
     internal void QueryStandbyMembers(ShardId shard, DependencyQuery[] questions) =>
         RunOnSystemLoop(() => Array.ForEach(questions, question => _member.Standby.Queries.SendQuery(shard, question)));
 
-    /// <summary>Retries the gates of a standby member, because a replica has applied more entries.</summary>
+    /// <summary>
+    /// Reevaluates the <see cref="StandbyGate"/> of each blocked standby replica, because another replica has applied
+    /// more entries.
+    /// </summary>
     internal void RetryStandbyGates()
     {
         if (View.Standby != StandbyState.None) { RunOnSystemLoop(_member.Standby.ReopenGates); }
@@ -145,13 +161,15 @@ public sealed partial class ShardLoop
     /// <inheritdoc cref="PlacementRunner.ReportLoadNow"/>
     internal void ReportLoadNow() => RunOnSystemLoop(() => _member.Runner?.ReportLoadNow());
 
-    /// <summary>Notes that a command was refused because the disk is nearly full.</summary>
+    /// <summary>Records that a command was refused because the disk is nearly full.</summary>
     internal void RecordNoSpaceRejection() => _member.HasRefusedForSpace = true;
 
-    /// <summary>Publishes a changed map. The shard that stores the map calls it.</summary>
+    /// <summary>Publishes a changed shard map. Called by the replica that stores the map.</summary>
     internal void MapPublished(ShardMap map) => _member.MapPublished(map);
 
-    /// <summary>For the cluster group: see <see cref="PlacementRunner.RebalanceVotes"/>.</summary>
+    /// <summary>
+    /// Moves votes between the members of the cluster group; see <see cref="PlacementRunner.RebalanceVotes"/>.
+    /// </summary>
     internal bool ShareVotes(Replica mapReplica, NodeId with = default, NodeId without = default) =>
         _member.Runner is { } runner && Map.Placements is { } table
             && runner.RebalanceVotes(mapReplica, table, with, without);
@@ -162,23 +180,27 @@ public sealed partial class ShardLoop
         || _member.Moves.TryConsume(Index, bytes);
 
     /// <summary>
-    /// True if other members can take over the commands of a replica that has left. Commands for the cluster group fail
-    /// instead, because the protocol front ends build their replies from this node's map, which a removed member no
-    /// longer receives.
+    /// True if the pending commands of a removed replica may be forwarded to other members. Commands for the cluster
+    /// group fail instead, because the protocol servers build their replies from this node's shard map, and a removed
+    /// member no longer receives updates of that map.
     /// </summary>
     internal bool CanHandOffCommands(ShardId shard) => shard != ShardId.Cluster && !Keyspaces.IsDeleted(shard);
 
-    /// <summary>The size of a shard's replica on this member, or else the size that another one has reported.</summary>
+    /// <summary>
+    /// Returns the size of this member's replica of a shard. Without a local replica, returns the size that another
+    /// member has reported.
+    /// </summary>
     internal long SizeOf(ShardId shard) => _member.Peek(shard) is { IsBlank: false } replica
         ? (replica.Loop == this ? replica.MeasureSize() : replica.LastSize)
         : View.ReportedSizes.GetValueOrDefault(shard);
 
-    // No election will happen while the member waits to rule out a takeover by the standby region, so a request fails
-    // at once.
+    // No election will happen while the member waits to rule out a takeover by the standby region, so a request for a
+    // leaderless shard fails immediately.
     private bool AwaitsTakeoverCheck(
         ShardId shard) => View.AwaitsTakeoverCheck && Find(shard) is { Leader.IsNone: true };
 
-    // The session knows a shard that this node does not know, so the requested one may have moved or been deleted.
+    // The client's session has seen a shard that this node does not know yet, so the requested shard may have moved or
+    // been deleted. Read the shard map linearizably first, and then retry the request.
     private void ReadMapFirst(ReadRequest request)
     {
         request.Level = ReadLevel.Linearizable;

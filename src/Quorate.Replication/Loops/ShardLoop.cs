@@ -4,10 +4,10 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// A deterministic event loop that serves some of a node's replicas. Its inputs are requests, peer frames, ticks and
-/// I/O results. Its outputs are frames, WAL batches, jobs and completions, through its <see cref="INodeHost"/>. One
-/// thread calls it at a time. One iteration is a turn: <see cref="BeginTurn"/>, any other calls, and
-/// <see cref="Flush"/>. A tombstone is a replica that was removed from its Raft group but is not discarded yet. See
-/// Loops.md.
+/// I/O results. Its outputs are frames, WAL batches, jobs and completions, through its <see cref="INodeHost"/>. Only
+/// one thread may call the loop at a time. One iteration is called a turn, and consists of <see cref="BeginTurn"/>, any
+/// other calls, and <see cref="Flush"/>. A tombstone is a replica that was removed from its Raft group but is not
+/// discarded yet. See Loops.md.
 /// </summary>
 public sealed partial class ShardLoop
 {
@@ -41,23 +41,23 @@ public sealed partial class ShardLoop
         (Cleanup, FirstElections, WriteMemory, Windows) = (new(this), new(this), new(Config), new(this));
     }
 
-    /// <summary>Its position in <see cref="NodeCore.Loops"/>.</summary>
+    /// <summary>This loop's position in <see cref="NodeCore.Loops"/>.</summary>
     public int Index { get; }
 
     /// <summary>True for the loop that holds the system shards and runs the controllers.</summary>
     public bool IsSystem => Index == 0;
 
-    /// <summary>The number of its replicas. Any thread.</summary>
+    /// <summary>The number of this loop's replicas. Thread-safe.</summary>
     public int ReplicaCount { get; private set; }
 
     /// <summary>
-    /// True while all replicas sleep (are quiescent) and no work is pending. The host may then delay
+    /// True while all replicas sleep (are quiescent) and no work is pending. The host may then postpone up to
     /// <see cref="TicksBeforeHeartbeat"/> ticks.
     /// </summary>
     public bool IsDormant =>
         Sleep.IsIdle && IsLogIdle && !View.IsStopping && !(IsSystem && _member.ControlTurns.HasWork);
 
-    /// <summary>The number of ticks before the one that sends the next heartbeat.</summary>
+    /// <summary>The number of ticks before the tick that sends the next heartbeat.</summary>
     public int TicksBeforeHeartbeat => (int)(Config.Raft.HeartbeatTicks - 1 - (Now % Config.Raft.HeartbeatTicks));
 
     /// <summary>
@@ -67,37 +67,40 @@ public sealed partial class ShardLoop
         View.IsStopping && IsLogIdle && !Replicas.Any(static replica => replica.CanTransferLeadership);
 
     /// <summary>
-    /// True if the last flush used up its time budget, so that a caller that runs the loop inline should hand it to
-    /// another thread.
+    /// True if the last <see cref="Flush"/> used up its time budget. A caller that runs the loop inline should then
+    /// hand the loop over to another thread.
     /// </summary>
     public bool IsBusy { get; private set; }
 
-    /// <summary>True if the system loop left work for the next flush while it had this loop paused.</summary>
+    /// <summary>
+    /// True if the next <see cref="Flush"/> has work, such as work that the system loop queued while this loop was
+    /// paused.
+    /// </summary>
     internal bool HasWork => _dirty.Count > 0 || SystemLog.HasWork || DataLog.HasWork;
 
     internal INodeHost Host { get; }
 
     internal NodeConfig Config { get; }
 
-    /// <summary>The ticks that this loop has run. Each loop counts its own.</summary>
+    /// <summary>The number of ticks that this loop has run. Each loop has its own count.</summary>
     internal long Now { get; private set; }
 
     /// <summary>
-    /// <see cref="Now"/> plus the ticks that a test has skipped. Periodic work uses this clock. Timeouts do not,
-    /// because no peer could answer during a skip.
+    /// <see cref="Now"/> plus the ticks that a test has skipped. Periodic work uses this clock. Timeouts do not use
+    /// this clock, because no peer could answer during a skip.
     /// </summary>
     internal long TicksWithSkips { get; private set; }
 
     /// <summary>The node's monotonic clock as of the last tick.</summary>
     internal long Milliseconds { get; private set; }
 
-    /// <summary>The same clock at the start of this turn.</summary>
+    /// <summary>The node's monotonic clock at the start of this turn.</summary>
     internal long TurnMilliseconds { get; private set; }
 
-    /// <summary>Its replicas, including tombstones, ordered by shard.</summary>
+    /// <summary>This loop's replicas, including tombstones, ordered by shard.</summary>
     internal IEnumerable<Replica> Replicas => _member.Replicas.Where(replica => replica.Loop == this);
 
-    /// <summary>The number of times that a flush has visited a replica.</summary>
+    /// <summary>The total number of dirty replicas that all calls of <see cref="Flush"/> have processed.</summary>
     internal long Visits { get; private set; }
 
     internal int AssignedShards { get; set; }
@@ -124,7 +127,10 @@ public sealed partial class ShardLoop
 
     internal PayloadPool PayloadPool { get; }
 
-    /// <summary>The long commands of this loop that need much memory, in order. Only the first may run.</summary>
+    /// <summary>
+    /// This loop's long-running commands that need a large amount of memory, in arrival order. Only the first command
+    /// may run.
+    /// </summary>
     internal List<CommandSteps> LargeCommands { get; } = [];
 
     private bool IsLogIdle => SystemLog.IsIdle && DataLog.IsIdle;
@@ -133,8 +139,8 @@ public sealed partial class ShardLoop
     public static bool IsSystemShard(ShardId shard) => shard == ShardId.First || shard == ShardId.Cluster;
 
     /// <summary>
-    /// Begins a turn. The host must have dequeued the turn's requests already, so that each of them sees everything
-    /// that was acknowledged before it was sent.
+    /// Begins a turn. The host must already have dequeued the turn's requests, so that each request observes every
+    /// write that was acknowledged before the request was sent.
     /// </summary>
     public void BeginTurn()
     {
@@ -144,9 +150,10 @@ public sealed partial class ShardLoop
     }
 
     /// <summary>Advances the loop and its replicas by one tick.</summary>
-    /// <param name="unixMilliseconds">This member's wall clock, one input of the clock that voters agree on.</param>
+    /// <param name="unixMilliseconds">This member's wall clock, which is one input of the agreed clock.</param>
     /// <param name="milliseconds">
-    /// A monotonic clock that counts all time, including pauses whose ticks were skipped. It gives the age of reads.
+    /// A monotonic clock that counts all time, including pauses whose ticks were skipped. This clock is used to compute
+    /// the staleness of reads.
     /// </param>
     public void Tick(long unixMilliseconds, long milliseconds)
     {
@@ -164,7 +171,7 @@ public sealed partial class ShardLoop
         Windows.Tick();
         Cleanup.Tick();
         if (IsSystem) { _member.EndTick(); }
-        // A successor may have died.
+        // Repeat the transfers, because an earlier transfer's target may have failed.
         if (View.IsStopping && Now % Config.Raft.HeartbeatTicks == 0) { TransferAllLeaderships(); }
         Scrubber.Tick(CountScrubbingLoops());
         if (TicksWithSkips - _trimmedAt < 60L * Config.Raft.ElectionTicks) { return; }
@@ -173,7 +180,9 @@ public sealed partial class ShardLoop
         _applies.Trim();
     }
 
-    /// <summary>Proposes a command. A follower forwards it to the leader, and it takes effect at most once.</summary>
+    /// <summary>
+    /// Proposes a command. A follower forwards the command to the leader. The command takes effect at most once.
+    /// </summary>
     public void Propose(ProposeRequest request)
     {
         Invariant.Holds(
@@ -214,19 +223,22 @@ public sealed partial class ShardLoop
         else { request.Complete(RequestOutcome.NoShard, null); }
     }
 
-    /// <summary>A batch that was given to <see cref="INodeHost.Persist"/> is durable.</summary>
+    /// <summary>Reports that a batch that was passed to <see cref="INodeHost.Persist"/> is durable.</summary>
     public void Persisted(LogBatch batch) => (batch.IsSystem ? SystemLog : DataLog).Persisted(batch);
 
     /// <summary>Completes a job that the host has run.</summary>
     /// <param name="job">The job.</param>
-    /// <param name="failure">The job's exception, or null. A fatal one is thrown again.</param>
+    /// <param name="failure">The job's exception, or null. A fatal exception is rethrown.</param>
     public void JobDone(NodeJob job, Exception? failure)
     {
         if (!_isClosed) { ((CoreJob)job).Finished(failure); }
     }
 
-    /// <summary>Ends a turn: appends, sends, applies for a limited time, and replies.</summary>
-    /// <returns>True if there is more to do, so that another turn must follow soon.</returns>
+    /// <summary>
+    /// Ends a turn: submits WAL writes, sends messages, applies committed entries within a time budget, and completes
+    /// requests.
+    /// </summary>
+    /// <returns>True if work remains, so another turn must follow soon.</returns>
     public bool Flush()
     {
         if (IsSystem) { _member.RunControllers(); }
@@ -241,7 +253,10 @@ public sealed partial class ShardLoop
         return _dirty.Count > 0 || !_applies.IsEmpty || (IsSystem && _member.HasControllerWork);
     }
 
-    /// <summary>Adds the statuses that may have changed since the last call; null for a shard that has left.</summary>
+    /// <summary>
+    /// Adds the statuses that may have changed since the last call. The status is null for a shard whose replica has
+    /// been removed.
+    /// </summary>
     public void DrainChangedStatuses(ICollection<(ShardId Shard, ShardStatus? Status)> changed)
     {
         foreach (Replica replica in _statusChanged)
@@ -253,7 +268,7 @@ public sealed partial class ShardLoop
         _statusChanged.Clear();
     }
 
-    /// <summary>Finds one of this loop's replicas, unless it is a tombstone.</summary>
+    /// <summary>Finds one of this loop's replicas; null if the replica is missing or is a tombstone.</summary>
     internal Replica? Find(ShardId shard) =>
         _replicas.TryGetValue(shard, out Replica? replica) && !replica.IsTombstoned ? replica : null;
 
@@ -270,7 +285,8 @@ public sealed partial class ShardLoop
         MarkStatusChanged(replica);
         Sleep.KeepAwake(replica);
         MarkDirty(replica);
-        if (!View.IsCampaignBlocked) { replica.AllowCampaigns(); } // The wait can end while a job creates the replica.
+        // Campaigning may have been unblocked while a background job was creating the replica.
+        if (!View.IsCampaignBlocked) { replica.AllowCampaigns(); }
     }
 
     /// <summary>Discards a replica.</summary>
@@ -285,20 +301,22 @@ public sealed partial class ShardLoop
         MarkStatusChanged(replica);
         replica.Discard();
         if (Keyspaces.IsDeleted(replica.Shard)) { return; }
-        Host.Published(replica.Shard); // Watchers find out that there will be no more changes.
+        Host.Published(replica.Shard); // Tells the watchers that no more changes will follow.
     }
 
     /// <summary>
-    /// Remembers the sequence numbers and ids that a replica has used, because its shard may return to this node.
+    /// Remembers the sequence numbers and IDs that a removed replica has used, because its shard may be assigned to
+    /// this node again.
     /// </summary>
     internal void SaveUsedNumbers(Replica departed) => _departed[departed.Shard] = departed.UsedIdentifiers;
 
     /// <summary>
-    /// The numbers that the shard's previous replica has used; the default if none has left in this run.
+    /// Returns the sequence numbers and IDs that the shard's previous replica has used. Returns the default value if no
+    /// replica of the shard has been removed since the node started.
     /// </summary>
     internal UsedNumbers UsedNumbersOf(ShardId shard) => _departed.GetValueOrDefault(shard);
 
-    /// <summary>Schedules a visit of the replica in the next flush.</summary>
+    /// <summary>Marks the replica for processing in the next <see cref="Flush"/>.</summary>
     internal void MarkDirty(Replica replica)
     {
         if (replica.IsDirty) { return; }
@@ -307,7 +325,7 @@ public sealed partial class ShardLoop
         _dirty.Add(replica);
     }
 
-    /// <summary>Notes that a replica's status may have changed.</summary>
+    /// <summary>Records that a replica's status may have changed.</summary>
     internal void MarkStatusChanged(Replica replica)
     {
         if (replica.IsStatusDirty) { return; }
@@ -327,18 +345,20 @@ public sealed partial class ShardLoop
         Host.Report(new(shard, name, detail) { IsAlarming = true });
 
     /// <summary>
-    /// Returns an id for a snapshot stream or a replica's incarnation. It is unique across loops and runs.
+    /// Returns an ID for a snapshot stream or a replica's incarnation. The ID is unique across loops and across
+    /// restarts.
     /// </summary>
     internal ulong NextUniqueId() =>
         unchecked(Session + (((++_uniqueIdCount * (ulong)Config.Loops) + (ulong)Index) * 0x9E3779B97F4A7C15));
 
-    /// <summary>An id for a new member. It is random, so that none is ever used again.</summary>
+    /// <summary>Returns an ID for a new member. The ID is random, so that no ID is ever reused.</summary>
     internal NodeId NewNodeId() => Config.NewNodeId?.Invoke() ?? new(Math.Max(1, _random.Next()));
 
     /// <summary>Frees the buffers that the loop keeps for the next request.</summary>
     internal void ReleaseBuffers()
     {
-        PayloadPool.Trim(); // The first call frees the chunks that were not used recently, and the second the rest.
+        // The first call frees the chunks that were not used recently, and the second call frees the rest.
+        PayloadPool.Trim();
         PayloadPool.Trim();
         SystemLog.ReleaseBuffers();
         DataLog.ReleaseBuffers();
@@ -392,13 +412,15 @@ public sealed partial class ShardLoop
         lane.Submit();
     }
 
-    // Passes a command to another member, because the client may not know yet that the shard has just left this node.
+    // Forwards a command to another member, because the client may not know yet that the shard's replica has just been
+    // removed from this node.
     private bool TryHandOff(ProposeRequest request, Replica? tombstone)
     {
         UsedNumbers used = tombstone?.UsedIdentifiers ?? UsedNumbersOf(request.Shard);
         if (used.Requests is not { } numbers || !CanHandOffCommands(request.Shard)) { return false; }
         ulong sequence = numbers.SkipSequence();
-        // If the replica returns meanwhile, it must not let a later command overtake.
+        // If the shard is assigned to this node again meanwhile, the new replica must not let a later command overtake
+        // this command.
         request.Order?.LastSequence = sequence;
         return request.TryHandOff(new(Session, sequence, used.Applied, Level), wasSent: false);
     }

@@ -4,9 +4,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Ticks an event loop's replicas that are awake. A sleeping (quiescent) replica gets no ticks and sends no heartbeats.
-/// For those, this class lists the peers that need node-level keepalives instead, flushes memtables one at a time, and
-/// periodically checks whether a replica must wake. See Sleep.md.
+/// Ticks the awake replicas of an event loop. A sleeping (quiescent) replica gets no ticks and sends no heartbeats. For
+/// the sleeping replicas, this class lists the peers that need node-level keepalives instead of heartbeats, flushes the
+/// memtables one at a time, and periodically checks whether a replica must wake. See Sleep.md.
 /// </summary>
 internal sealed class SleepScheduler(ShardLoop loop)
 {
@@ -23,16 +23,18 @@ internal sealed class SleepScheduler(ShardLoop loop)
     /// <summary>The replicas that are ticked.</summary>
     public List<Replica> Awake => _awake;
 
-    /// <summary>True if all replicas sleep, and none waits for a flush.</summary>
+    /// <summary>True if all replicas sleep, and no replica waits for a memtable flush.</summary>
     public bool IsIdle => _awake.Count + _toFlush.Count == 0;
 
-    /// <summary>The peers that need keepalives for this loop's replicas. Any thread may read it.</summary>
+    /// <summary>The peers that need keepalives for this loop's replicas. Safe to read from any thread.</summary>
     public ImmutableArray<NodeId> KeepalivePeers { get; private set; } = [];
 
-    /// <summary>The number of times that sleeping replicas have closed their files. Any thread may read it.</summary>
+    /// <summary>
+    /// The number of times that sleeping replicas have closed their files. Safe to read from any thread.
+    /// </summary>
     public long IdleCloseCount { get; set; }
 
-    /// <summary>Ticks a replica from now on.</summary>
+    /// <summary>Adds a replica to the list of replicas that are ticked.</summary>
     public void KeepAwake(Replica replica)
     {
         if (replica.Sleep.IsInTickList) { return; }
@@ -40,15 +42,17 @@ internal sealed class SleepScheduler(ShardLoop loop)
         _awake.Add(replica);
     }
 
-    /// <summary>Adds the peers of a replica that sends no messages to those that get keepalives.</summary>
+    /// <summary>
+    /// Adds the peers of a replica that sends no Raft messages to the set of peers that receive keepalives.
+    /// </summary>
     public void AddKeepalivePeers(Replica replica)
     {
         foreach (NodeId member in replica.Sleep.KeepalivePeers) { _keepalivePeers.Add(member); }
     }
 
     /// <summary>
-    /// Queues a sleeping replica for a flush. There may be many, so the next flush starts when the previous one ends,
-    /// or after an election timeout.
+    /// Queues a sleeping replica for a memtable flush. Many replicas may be queued, so the next flush starts only when
+    /// the previous flush ends, or after an election timeout.
     /// </summary>
     public void EnqueueFlush(Replica replica)
     {
@@ -58,14 +62,15 @@ internal sealed class SleepScheduler(ShardLoop loop)
     }
 
     /// <summary>
-    /// Makes the next tick run every component of every awake replica, because their deadlines may have moved.
+    /// Makes the next tick run every component of every awake replica, because the components' deadlines may have
+    /// changed.
     /// </summary>
     public void ForceFullTick()
     {
         foreach (Replica replica in _awake) { replica.Quiet.End(); }
     }
 
-    /// <summary>Ticks the replicas that are awake, and checks some of the sleeping ones.</summary>
+    /// <summary>Ticks the awake replicas, and checks some of the sleeping replicas.</summary>
     public void Tick()
     {
         for (int i = 0; i < _awake.Count; i++)
@@ -87,8 +92,8 @@ internal sealed class SleepScheduler(ShardLoop loop)
     {
         foreach (Replica replica in _awake)
         {
-            // Leaderless replicas send keepalives too, because a learner cannot campaign.
-            // If its shard sleeps, the leader wakes when it gets a frame from this member again.
+            // Leaderless replicas send keepalives too, because a learner cannot campaign. If the replica's shard is
+            // asleep, the leader wakes when it receives a frame from this member again.
             if (!replica.Peers.HasNoLeader) { continue; }
             AddKeepalivePeers(replica);
             if (replica.IsUninitialized) { _keepalivePeers.UnionWith(loop.Liveness.ConnectedPeers); }
@@ -103,11 +108,12 @@ internal sealed class SleepScheduler(ShardLoop loop)
         bool isBusy = _flushing is { Sleep.IsBeingFlushed: true } && loop.Now < _nextFlushTick;
         if (isBusy || loop.View.DiskNearlyFull) { return; }
         while (_toFlush.TryDequeue(out _flushing) && !_flushing.Sleep.TryFlush()) { }
-        _nextFlushTick = loop.Now + loop.Config.Raft.ElectionTicks; // One slow flush must not hold up all others.
+        _nextFlushTick = loop.Now + loop.Config.Raft.ElectionTicks; // One slow flush must not block the queue.
     }
 
-    // A check is due whenever the set of live peers changes, and once in an election timeout. It is spread over a
-    // heartbeat interval, so that the shards of a dead leader do not all wake at once.
+    // A check of all sleeping replicas is due whenever the set of live peers changes, and once per election timeout.
+    // The check is spread over a heartbeat interval, so that the shards of a failed leader do not all wake at the same
+    // time.
     private void CheckSleepers()
     {
         ulong livePeersHash = 0;

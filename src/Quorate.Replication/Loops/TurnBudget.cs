@@ -1,9 +1,9 @@
 namespace Quorate.Replication;
 
 /// <summary>
-/// Limits how long one iteration (turn) of an event loop applies entries. The size of a command says little about its
-/// cost, since a short script can do hundreds of writes and a cold read waits for the disk. The budget therefore asks
-/// the host's clock.
+/// Limits how long one iteration (turn) of an event loop applies entries. The size of a command does not predict its
+/// cost, because a short script can do hundreds of writes and an uncached read waits for the disk. The budget is
+/// therefore measured with the host's clock.
 /// </summary>
 internal sealed class TurnBudget(INodeHost host, long microseconds)
 {
@@ -17,7 +17,7 @@ internal sealed class TurnBudget(INodeHost host, long microseconds)
     /// <summary>True if the budget was used up at the last reading of the clock.</summary>
     public bool IsExhausted => _lastReading >= _endsAt;
 
-    /// <summary>Starts a new budget, and returns the time.</summary>
+    /// <summary>Starts a new budget, and returns the current time in microseconds.</summary>
     public long Begin()
     {
         _endsAt = ReadClock() + microseconds;
@@ -25,12 +25,12 @@ internal sealed class TurnBudget(INodeHost host, long microseconds)
         return _lastReading;
     }
 
-    /// <summary>Returns the time.</summary>
+    /// <summary>Reads the clock, and returns the current time in microseconds.</summary>
     public long ReadClock() => _lastReading = host.Microseconds;
 
     /// <summary>
-    /// Returns true if the budget is used up. The number of steps between clock reads doubles, up to
-    /// <see cref="MaxStride"/>.
+    /// Records one step of work, and returns true if the budget is used up. To keep clock reads cheap, the number of
+    /// steps between two reads doubles, up to <see cref="MaxStride"/>.
     /// </summary>
     public bool IsExhaustedAfterStep()
     {

@@ -4,34 +4,35 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Keeps the memtables and retained logs of all replicas of a node within <see cref="NodeConfig.WriteMemoryBytes"/>.
-/// Each replica also has limits of its own, but a node may have thousands of replicas. Each loop has one of these
-/// objects, which adds the other loops' counts to its own.
+/// Each replica also has limits of its own, but a node may have thousands of replicas. Each loop has its own instance,
+/// which adds the other loops' usage to its own usage.
 /// </summary>
 internal sealed class WriteMemory(NodeConfig config)
 {
     private const int TicksPerMeasurement = 4;
     private const int SystemShareDivisor = 8; // Each system shard may always use an eighth of the budget.
 
-    private readonly List<Replica> _holders = []; // Also sleeping ones, which flush only after some seconds.
+    // The replicas that hold write memory. Includes sleeping replicas, which flush only after a delay.
+    private readonly List<Replica> _holders = [];
     private long _ticks;
     private long _share = long.MaxValue; // Half of the budget, divided among the large memtable users.
     private int _pressure;
-    // This loop's usage, which other loops read: the tracked replicas, their memtable bytes, and how many of them have
-    // a large memtable (Writers) or a large in-memory log (Logs).
-    private (int Holders, long Unflushed, int Writers, int Logs) _usage; // Other loops read it.
+    // This loop's usage, which other loops read: the tracked replicas, their memtable bytes, and how many of those
+    // replicas have a large memtable (Writers) or a large in-memory log (Logs).
+    private (int Holders, long Unflushed, int Writers, int Logs) _usage; // Written only by this loop.
 
     /// <summary>The bytes of flushed entries that each replica may keep for slow followers.</summary>
     public long RetainBytes { get; private set; } = config.LogRetainBytes;
 
-    /// <summary>The bytes of this loop's memtables at the last count. Any thread may read it.</summary>
+    /// <summary>The size of this loop's memtables at the last measurement. Safe to read from any thread.</summary>
     public long UnflushedBytes => _usage.Unflushed;
 
-    /// <summary>True while the lack of memory may throttle a replica.</summary>
+    /// <summary>True while the shortage of memtable memory may throttle a replica.</summary>
     public bool IsUnderPressure => _pressure > 0;
 
     /// <summary>
-    /// How far a replica's flushes and compactions are behind, from 0 to 1,000, at which writes are refused. A shortage
-    /// of memory on the node counts only against the replicas that exceed their share.
+    /// Returns how far a replica's flushes and compactions are behind, from 0 to 1,000. Writes are refused at 1,000. A
+    /// shortage of memory on the node raises the pressure only of the replicas that exceed their share.
     /// </summary>
     public int PressureOn(Replica replica) => Math.Max(MemoryPressureOn(replica), replica.Engine.Pressure);
 
@@ -47,7 +48,7 @@ internal sealed class WriteMemory(NodeConfig config)
         _holders.Add(replica);
     }
 
-    /// <summary>Counts the memory, and asks the replicas that hold more than their share to release it.</summary>
+    /// <summary>Measures the memory usage, and asks each replica that exceeds its share to release memory.</summary>
     public void Tick(ImmutableArray<ShardLoop> loops)
     {
         long budget = config.WriteMemoryBytes;
@@ -60,7 +61,8 @@ internal sealed class WriteMemory(NodeConfig config)
 
         long half = budget / 2;
         _usage.Holders = _holders.Count;
-        long largeUserBytes = half / 2 / Math.Max(1, Total(loops).Holders); // Smaller holders sum to at most a quarter.
+        // The replicas below this size together use at most a quarter of the budget.
+        long largeUserBytes = half / 2 / Math.Max(1, Total(loops).Holders);
         (long unflushed, int writers, int logs) = (0, 0, 0);
         foreach (Replica replica in _holders)
         {
@@ -76,7 +78,8 @@ internal sealed class WriteMemory(NodeConfig config)
         long logShare = half / Math.Max(1, logs);
         RetainBytes = Math.Min(config.LogRetainBytes, logShare);
 
-        // The pressure rises from three fifths of the budget on, like that of one engine with four immutable memtables.
+        // The pressure starts to rise at three fifths of the budget, like the pressure of a single engine with four
+        // immutable memtables.
         _pressure = (int)Math.Clamp((unflushed - (budget / 5 * 3)) * 1000 / (budget / 5 * 2), 0, 1000);
         if (unflushed <= half && RetainBytes == config.LogRetainBytes) { return; }
         foreach (Replica replica in _holders)

@@ -4,27 +4,31 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The cluster group is the Raft group that stores the cluster's metadata. The first shard (that of the default
-/// keyspace) repeats each of its membership changes. This class makes the cluster group wait until the first shard has
-/// applied a change too. In any other group it does nothing.
+/// Keeps the membership of the first shard (the shard of the default keyspace) in step with the cluster group, which is
+/// the Raft group that stores the cluster's metadata. The first shard repeats each membership change of the cluster
+/// group. This class makes the cluster group wait until the first shard has applied the change too. In any other group,
+/// this class does nothing.
 /// </summary>
 internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore raft)
 {
-    // The promoted members that may have no vote in the first shard yet. Invariant: only the cluster group has any.
+    // The promoted members that may have no vote in the first shard yet. Invariant: the set is empty except in the
+    // cluster group.
     private readonly SortedSet<ReplicaId> _promoted = [];
 
-    /// <summary>This node's replica of the first shard, if that shard follows this group.</summary>
+    /// <summary>
+    /// This node's replica of the first shard; null unless the first shard follows this group's membership.
+    /// </summary>
     public Replica? FirstShardReplica => replica.StoresPlacementMap ? loop.Find(ShardId.First) : null;
 
     /// <summary>
-    /// True while the first shard may need the vote of a removed member. The operator may stop that member as soon as
-    /// its removal is answered.
+    /// True while the first shard may need the vote of a removed member. The response to the removal must wait
+    /// meanwhile, because the operator may stop the removed member as soon as the response arrives.
     /// </summary>
     public bool AwaitsRemoval => FirstShardReplica is { } first && (first.Membership.IsJoint || HasRemovedVoter(first));
 
     /// <summary>
-    /// True while a promoted member has no vote in the first shard. The operator may stop another member as soon as the
-    /// promotion is answered.
+    /// True while a promoted member has no vote in the first shard. The response to the promotion must wait meanwhile,
+    /// because the operator may stop another member as soon as the response arrives.
     /// </summary>
     public bool AwaitsPromotion()
     {
@@ -35,7 +39,8 @@ internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore 
     }
 
     /// <summary>
-    /// Records the learners that a change has promoted. Call it before <see cref="ReplicaMembers.UpdateStandbys"/>.
+    /// Records the learners that a change has promoted. Must be called before
+    /// <see cref="ReplicaMembers.UpdateStandbys"/>.
     /// </summary>
     public void RecordPromotions(Membership before)
     {
@@ -53,8 +58,9 @@ internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore 
     }
 
     /// <summary>
-    /// Moves this group's leadership towards the leader of the first shard, which alone knows whether a learner holds
-    /// enough of the keys to vote. Returns false if this replica can validate changes itself.
+    /// Transfers this group's leadership to the member that leads the first shard, because only that leader knows
+    /// whether a learner has replicated enough of the first shard to vote. Returns false if this replica can validate
+    /// membership changes itself.
     /// </summary>
     public bool DeferToFirstShardLeader()
     {

@@ -6,7 +6,8 @@ namespace Quorate.Replication;
 /// <summary>The pending requests to transfer leadership to another member (Raft thesis, section 3.10).</summary>
 internal sealed class LeaderTransferQueue(ShardLoop loop, Replica replica, RaftCore raft)
 {
-    // Invariant: a request is completed exactly when it leaves this list. The replica stays awake while one is listed.
+    // Invariant: a request is completed exactly when it is removed from this list. The replica stays awake while the
+    // list is not empty.
     private readonly List<LeadershipTransferRequest> _waiting = [];
 
     // The transfer that the placement planner has requested, and the tick of that request.
@@ -15,12 +16,12 @@ internal sealed class LeaderTransferQueue(ShardLoop loop, Replica replica, RaftC
     /// <summary>True if no request waits and no planned transfer is pending.</summary>
     public bool IsIdle => _waiting.Count == 0 && _plannedTransfer is null;
 
-    /// <summary>True if this replica leads because an operator has chosen it.</summary>
+    /// <summary>True if this replica is the leader because an operator has chosen it.</summary>
     public bool IsPinned => raft.IsPinned;
 
     /// <summary>
-    /// Schedules a transfer for the placement planner. It begins only if, within an election timeout, the target
-    /// responds and has caught up.
+    /// Schedules a transfer for the placement planner. The transfer begins only if, within an election timeout, the
+    /// target responds and has caught up.
     /// </summary>
     public void ScheduleTransfer(NodeId to)
     {
@@ -28,7 +29,9 @@ internal sealed class LeaderTransferQueue(ShardLoop loop, Replica replica, RaftC
         replica.MarkDirty();
     }
 
-    /// <summary>Starts a transfer, and completes the request once its target leads or it times out.</summary>
+    /// <summary>
+    /// Starts a transfer, and completes the request when the target has become the leader or the request times out.
+    /// </summary>
     public void Add(LeadershipTransferRequest request)
     {
         ReplicaId target = replica.Members.ReplicaOn(request.To);
@@ -39,7 +42,8 @@ internal sealed class LeaderTransferQueue(ShardLoop loop, Replica replica, RaftC
             return;
         }
 
-        // Raft gives the target one election timeout. The second one lets this replica learn of the new leader.
+        // Raft gives the target one election timeout. A second election timeout lets this replica learn of the new
+        // leader.
         request.DeadlineTick = replica.Now + (2 * replica.Config.Raft.ElectionTicks);
         _waiting.Add(request);
         if (loop.Config.Placement?.BalancesLeadersAt(loop.Level) == true) { raft.PinLeadership(target); }
@@ -66,7 +70,8 @@ internal sealed class LeaderTransferQueue(ShardLoop loop, Replica replica, RaftC
         _plannedTransfer = null;
     }
 
-    // Writes wait during a transfer, so it begins only once the target has responded after it was scheduled.
+    // Writes are blocked during a transfer, so the transfer begins only once the target has sent a message after the
+    // transfer was scheduled.
     private void TickPlannedTransfer(ReplicaId to, long since)
     {
         if (!replica.CanTransferLeadership || IsPinned || replica.Now - since > replica.Config.Raft.ElectionTicks)

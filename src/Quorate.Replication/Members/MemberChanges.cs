@@ -5,10 +5,11 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Proposes the changes of a group's membership. The leader lets the state machine validate each command about members,
-/// and puts an accepted one into the membership entry itself. One entry thus changes both the Raft membership and the
-/// state machine's records of members and keyspaces, on every replica. The cluster group is the Raft group that keeps
-/// those records; the first shard (that of the default keyspace) follows its membership. See Members.md.
+/// Proposes the changes of a group's membership. The leader lets the state machine validate each membership command,
+/// and embeds an accepted command in the Raft membership entry. One entry thus changes both the Raft membership and the
+/// state machine's records of members and keyspaces, on every replica. The cluster group is the Raft group that stores
+/// those records. The first shard (the shard of the default keyspace) follows the cluster group's membership. See
+/// Members.md.
 /// </summary>
 internal sealed class MemberChanges(
     ShardLoop loop, Replica replica, RaftCore raft, IClusterMachine? cluster, LeaderQueue queue,
@@ -18,10 +19,13 @@ internal sealed class MemberChanges(
 
     private ClusterRecordsState RecordsState => replica.ClusterRecords.State;
 
-    // While the cluster's records move to their own group, commands about them wait briefly at the leader.
+    // While the member and keyspace records move to the cluster group, commands that use those records wait briefly at
+    // the leader.
     private bool AreRecordsMoving => RecordsState is ClusterRecordsState.Frozen or ClusterRecordsState.Awaited;
 
-    /// <summary>True if the leader must validate the command, or hold it back, before it enters the log.</summary>
+    /// <summary>
+    /// True if the leader must validate the command, or delay it, before the command is appended to the log.
+    /// </summary>
     public bool IsMemberCommand(ReadOnlyMemory<byte> command)
     {
         if (cluster is null) { return false; }
@@ -30,7 +34,9 @@ internal sealed class MemberChanges(
             || cluster.AffectsMemberChanges(bytes) || (AreRecordsMoving && cluster.IsClusterCommand(bytes));
     }
 
-    /// <summary>Proposes the waiting commands one at a time, so each is validated after all earlier changes.</summary>
+    /// <summary>
+    /// Proposes the waiting commands one at a time, so that each command is validated after all earlier changes.
+    /// </summary>
     public void ProposeQueued()
     {
         int postponed = 0;
@@ -57,8 +63,8 @@ internal sealed class MemberChanges(
 
             if (RemovesLeader(verdict))
             {
-                // The command is returned when the leadership is lost, and goes to the successor. The leadership of the
-                // cluster group follows that of the first shard.
+                // When this replica loses the leadership, the command is returned to its sender, which resends it to
+                // the new leader. The cluster group's leadership follows the first shard's leadership.
                 Probes.TransferBeforeRemoval.Hit();
                 (firstShard.FirstShardReplica ?? replica).TransferToBestVoter();
                 return;
@@ -66,7 +72,7 @@ internal sealed class MemberChanges(
 
             if (MustMoveVoteFirst(verdict))
             {
-                // The wait may be long, so the commands behind it go first.
+                // The wait may be long, so the later commands in the queue are proposed first.
                 if (++postponed >= queue.MembershipCommandCount) { return; }
                 queue.PostponeMembershipCommand();
                 continue;
@@ -79,7 +85,10 @@ internal sealed class MemberChanges(
         }
     }
 
-    /// <summary>Proposes a change that has no command, with the nodes of the replicas that it adds.</summary>
+    /// <summary>
+    /// Proposes a membership change that has no accompanying command. The entry records the nodes of the added
+    /// replicas.
+    /// </summary>
     public ProposeOutcome Propose(MembershipChange change, ImmutableArray<ReplicaLocation> places)
     {
         if (replica.IsTombstoned) { return ProposeOutcome.NotLeader; }
@@ -89,7 +98,8 @@ internal sealed class MemberChanges(
         HostRecords.WriteChangeContext(context, places);
         ProposeOutcome outcome = Append(change with { Context = context.Detach() }, places);
 
-        // A flush may be the caller. It would never end if a rejected change marked the replica dirty.
+        // The caller may be ShardLoop.Flush. The loop would flush forever if a rejected change marked the replica
+        // dirty.
         if (outcome == ProposeOutcome.Appended) { replica.MarkDirty(); }
         return outcome;
     }
@@ -110,7 +120,8 @@ internal sealed class MemberChanges(
         ProposeAccepted(cluster!.ForceRemove(member), new QueuedCommand(0, member.Value, raft.Commit, default));
     }
 
-    // A command that may have been applied before goes into an ordinary entry, where it finds its earlier reply.
+    // A command that may have been applied before needs no validation. It goes into an ordinary entry, and
+    // deduplication then returns its earlier reply.
     private bool NeedsValidation(in QueuedCommand queued)
     {
         if (applied.Contains(queued.Session, queued.Sequence)) { return false; }
@@ -121,13 +132,13 @@ internal sealed class MemberChanges(
     private bool DeferToFirstShard(in QueuedCommand queued) =>
         cluster!.ChangesMembers(queued.Command.Span) && firstShard.DeferToFirstShardLeader();
 
-    // A leader does not remove itself.
+    // A leader does not remove itself. It transfers its leadership first.
     private bool RemovesLeader(MemberVerdict verdict) =>
         verdict.Steps.Contains(new MemberStep(MemberStepKind.Remove, loop.Config.Node))
             && replica.CanTransferLeadership;
 
-    // Before a voter is removed, its vote moves to a full member that has no vote. If none can take it yet, the other
-    // voters must have a quorum without it. Returns true if the removal must wait.
+    // Before a voter is removed, its vote moves to a full member that has no vote. If no such member can take the vote
+    // yet, a quorum of the other voters must be reachable. Returns true if the removal must wait.
     private bool MustMoveVoteFirst(MemberVerdict verdict)
     {
         if (verdict.Steps is not [{ Kind: MemberStepKind.Remove, Node: var node }]) { return false; }
@@ -148,7 +159,7 @@ internal sealed class MemberChanges(
             ReplicaId member = Members.ReplicaOn(step.Node);
             if (member.IsNone)
             {
-                // The node is new to the cluster, so its id is unused as a replica id too.
+                // The node is new to the cluster, so its node ID has never been used as a replica ID either.
                 member = new ReplicaId(step.Node.Value);
                 places.Add(new ReplicaLocation(member, step.Node));
             }
@@ -191,7 +202,8 @@ internal sealed class MemberChanges(
             if (follower.Id == member) { match = follower.Match; }
         }
 
-        // A group that wakes gives its replicas a whole new timeout, so the member's node must be heard too.
+        // When a sleeping group wakes, it restarts the reachability timeouts of its replicas. The member's node must
+        // therefore be reachable too.
         bool isInSync = isReachable && replica.Peers.IsNodeReachable(member)
             && ReplicaPeers.IsInSync(match, status.LastIndex)
             && firstShard.IsInSync(member);

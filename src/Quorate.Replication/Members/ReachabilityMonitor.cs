@@ -4,9 +4,9 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Proposes the state machine's <see cref="IStateMachine.EncodeReachability"/> when this replica becomes the leader,
-/// and whenever a member becomes unreachable. The notice lists the reachable members. A member that was left out must
-/// announce its own return.
+/// Proposes the state machine's <see cref="IStateMachine.EncodeReachability"/> command (a notice) when this replica
+/// becomes the leader, and whenever a member becomes unreachable. The notice lists the reachable members. A member that
+/// a notice has omitted must itself announce that it is reachable again.
 /// </summary>
 internal sealed class ReachabilityMonitor(ShardLoop loop, Replica replica)
 {
@@ -35,7 +35,7 @@ internal sealed class ReachabilityMonitor(ShardLoop loop, Replica replica)
         return false;
     }
 
-    /// <summary>Runs before the leader fills its next entry.</summary>
+    /// <summary>Proposes a notice if one is due. Runs before the leader builds its next entry.</summary>
     public void Check()
     {
         if (!IsWatching)
@@ -95,8 +95,8 @@ internal sealed class ReachabilityMonitor(ShardLoop loop, Replica replica)
         && (replica.Peers.IsReachable(other)
             || (other != _lastLeader && loop.Now - _leaderSince <= loop.Config.Raft.ElectionTicks)));
 
-    // The restart may have happened while no leader was watching. A follower takes up to two election timeouts to
-    // notice that its leader is dead.
+    // A member may have restarted while no leader was monitoring it. The margin is two election timeouts, because a
+    // follower takes up to that long to notice that its leader has failed.
     private bool MayHaveRestarted(NodeId member) =>
         _lastLeader.IsNone
             || loop.Liveness.HasReturnedSince(member, _leaderSeenAt - (2 * loop.Config.Raft.ElectionTicks));

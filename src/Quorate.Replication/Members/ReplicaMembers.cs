@@ -5,38 +5,38 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// What a replica knows about the members of its group beyond Raft's membership: the node of each (its place), and
-/// which are full members without a vote. Those are called "on standby", which is unrelated to the standby region, and
-/// exist only in the cluster group, the Raft group of the cluster's metadata. Both facts are kept in the shard's store.
-/// See Members.md.
+/// What a replica knows about the members of its group in addition to Raft's membership: the node of each member (the
+/// member's place), and which members are full members without a vote. Such non-voting full members are called
+/// standbys, and are unrelated to the standby region. They exist only in the cluster group, the Raft group of the
+/// cluster's metadata. The nodes and the standbys are both kept in the shard's store. See Members.md.
 /// </summary>
 internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter scratch)
 {
-    // Invariant: a leader knows the node of a new replica before it applies the change that adds it, because it sends
-    // to that replica at once. Replicas that have left stay listed.
+    // Invariant: a leader knows the node of a new replica before applying the change that adds the replica, because the
+    // leader then sends messages to that replica immediately. Removed replicas stay in the list.
     private readonly SortedList<ReplicaId, NodeId> _replicaNodes = [];
 
-    // Invariant: each is default, or describes the applied membership. Callers detect a change by comparing the arrays
-    // by reference, so only a membership entry or a snapshot resets them.
+    // Invariant: each array is either default or describes the applied membership. Callers detect a change by comparing
+    // the arrays by reference, so only a membership entry or a snapshot resets the arrays.
     private ImmutableArray<ReplicaLocation> _voters;
     private ImmutableArray<Placement> _placements;
 
     // Invariant: the loop is notified whenever this cache is reset.
     private ImmutableArray<NodeId> _nodes;
 
-    // The term, the end of the log and the tick at which the last membership entry was applied.
+    // The term, the last log index and the tick at the time when the last membership entry was applied.
     private (Term Term, LogIndex LastIndex, long Tick) _lastChange;
 
     /// <summary>The node of each known replica, in order of id.</summary>
     public IReadOnlyDictionary<ReplicaId, NodeId> Places => _replicaNodes;
 
     /// <summary>
-    /// The full members that have no vote because a few votes suffice (<see cref="ClusterVotes"/>). Invariant: each is
-    /// a learner in Raft, and only the cluster group has any.
+    /// The full members that have no vote because the number of voters is limited (<see cref="ClusterVotes"/>).
+    /// Invariant: each of these members is a learner in Raft, and the set is empty except in the cluster group.
     /// </summary>
     public ImmutableSortedSet<ReplicaId> Standbys { get; private set; } = [];
 
-    /// <summary>The nodes that hold replicas of the shard, as far as they are known.</summary>
+    /// <summary>The known nodes that hold replicas of the shard.</summary>
     public ImmutableArray<NodeId> Nodes
     {
         get
@@ -46,7 +46,7 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
         }
     }
 
-    /// <summary>The nodes of the voters, including those that leave a joint membership.</summary>
+    /// <summary>The nodes of the voters, including the outgoing voters of a joint membership.</summary>
     public IEnumerable<NodeId> NodesOfVoters => NodesOf(Membership.Voters.Concat(Membership.Outgoing));
 
     /// <summary>The voters as of the last applied entry; see <see cref="CommittedCommand.Voters"/>.</summary>
@@ -68,8 +68,8 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     }
 
     /// <summary>
-    /// The members and their roles as of the last applied entry, in order of id. A member that is on standby, or that
-    /// leaves a joint membership, counts as a voter.
+    /// The members and their roles as of the last applied entry, in order of id. A non-voting full member (see
+    /// <see cref="Standbys"/>) and an outgoing voter of a joint membership both count as voters.
     /// </summary>
     public ImmutableArray<Placement> Placements
     {
@@ -81,8 +81,10 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     }
 
     /// <summary>
-    /// True if an entry from after the last change is committed, so a quorum of the new voters knows of the change. A
-    /// replica that lost its vote has also had time to learn of that, and of the outcome of its last commands.
+    /// True if an entry that was appended after the last membership change is committed, so a quorum of the new voters
+    /// knows of the change. Two heartbeat intervals must also have passed, so that a demoted replica has had time to
+    /// learn of its demotion and of the outcome of its last commands. Also true if the last change was applied in an
+    /// earlier term.
     /// </summary>
     public bool IsLastChangeStable => _lastChange.Term != replica.Term
         || (replica.Applied > _lastChange.LastIndex
@@ -90,10 +92,15 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
 
     private Membership Membership => replica.Membership;
 
-    /// <summary>The node on which a replica is or was; none if that is not known.</summary>
+    /// <summary>
+    /// Returns the node of a current or former replica; <see cref="NodeId.None"/> if the node is unknown.
+    /// </summary>
     public NodeId PlaceOf(ReplicaId member) => _replicaNodes.GetValueOrDefault(member);
 
-    /// <summary>The group's replica on a node, or none. While one replaces another there, the voter counts.</summary>
+    /// <summary>
+    /// Returns the group's replica on a node, or <see cref="ReplicaId.None"/>. While a new replica replaces an old
+    /// replica on the same node, the voter among them is returned.
+    /// </summary>
     public ReplicaId ReplicaOn(NodeId node)
     {
         ReplicaId found = ReplicaId.None;
@@ -107,7 +114,7 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
         return found;
     }
 
-    /// <summary>True for a full member of the group: one that votes or is on standby.</summary>
+    /// <summary>True for a full member of the group: a voter, or a member of <see cref="Standbys"/>.</summary>
     public bool IsFullMember(ReplicaId member) => Membership.IsVoter(member) || Standbys.Contains(member);
 
     /// <summary>Reads the membership with which the Raft core starts.</summary>
@@ -123,8 +130,9 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
         foreach (ReplicaLocation place in descriptor.Voters) { _replicaNodes[place.Replica] = place.Node; }
         if (replica.IsBlank) { return Membership.Empty; } // The members may have changed since the shard was created.
 
-        // The record is written at once, so that every snapshot of this store names its members. It is published with
-        // the first entry. Until that is flushed, the descriptor has the same content.
+        // The record is written immediately, so that every snapshot of this store contains the membership. The record
+        // becomes visible with the first applied entry. Until the record is flushed, the descriptor supplies the same
+        // membership.
         var created = Membership.Of(descriptor.Voters.Select(static place => place.Replica));
         WriteMembership(created);
         return created;
@@ -142,30 +150,36 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
         NotifyChanged();
     }
 
-    /// <summary>Reads the members on standby from the store.</summary>
+    /// <summary>Reads <see cref="Standbys"/> from the store.</summary>
     public void LoadStandbys() => Standbys = HostRecords.ReadStandbys(replica.Engine);
 
-    /// <summary>Learns the node of a replica from one of its messages, unless that node is known.</summary>
+    /// <summary>
+    /// Records the node from which a replica's message arrived, unless the replica's node is already known.
+    /// </summary>
     public void RecordSender(ReplicaId sender, NodeId node)
     {
         if (_replicaNodes.TryAdd(sender, node)) { NotifyChanged(); }
     }
 
-    /// <summary>Learns the nodes of the replicas in a change that this replica has proposed.</summary>
+    /// <summary>Records the nodes of the replicas in a change that this replica has proposed.</summary>
     public void AddPlaces(ImmutableArray<ReplicaLocation> places)
     {
         foreach (ReplicaLocation place in places) { _replicaNodes[place.Replica] = place.Node; }
         NotifyChanged();
     }
 
-    /// <summary>Learns the nodes that a committed change names, and returns its command if it has one.</summary>
+    /// <summary>
+    /// Records the nodes that a committed change names, and returns the change's embedded command, if any.
+    /// </summary>
     public QueuedCommand? ReadContext(
         MembershipChange change) => HostRecords.ReadChangeContext(change.Context, _replicaNodes);
 
     /// <summary>Returns a copy of <see cref="Places"/> that the caller may change.</summary>
     public SortedList<ReplicaId, NodeId> CopyPlaces() => new(_replicaNodes);
 
-    /// <summary>Stores the membership that Raft has just applied, while its log ends at the given index.</summary>
+    /// <summary>
+    /// Stores the membership that Raft has just applied. The parameter is the log's current last index.
+    /// </summary>
     public void StoreChange(LogIndex lastIndex)
     {
         (_voters, _placements) = (default, default);
@@ -181,8 +195,9 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     }
 
     /// <summary>
-    /// Follows a change of the cluster group. No request undoes a promotion, so a member that loses its vote is on
-    /// standby until it gets the vote back or is removed.
+    /// Updates <see cref="Standbys"/> after a membership change of the cluster group. No request demotes a full member
+    /// to an ordinary learner, so a member that loses its vote stays in <see cref="Standbys"/> until it becomes a voter
+    /// again or is removed.
     /// </summary>
     public void UpdateStandbys(Membership before, JointTransition transition, PlacementTable? table)
     {
@@ -211,8 +226,8 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
             standbys.Where(member => table.TraitsOf(PlaceOf(member)).Standby == StandbyRole.Demoting));
     }
 
-    // True until the switchover's joint change is applied. When the joint membership ends, no member is left to
-    // promote.
+    // True until the joint membership change of a switchover is applied. When the group leaves that joint membership,
+    // no member remains to be promoted.
     private bool AwaitsPromotion(PlacementTable table) => table.Traits.Values.Any(
         member => member.Standby == StandbyRole.Promoting && !Membership.IsVoter(ReplicaOn(member.Node)));
 

@@ -9,13 +9,13 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
 {
     public const int MaxMissingEntries = 256; // Under load, some entries are always in flight.
 
-    // The tick of the last message from each replica. Reachability relies on it only while this replica is awake,
-    // because a sleeping (quiescent) group exchanges no messages.
+    // The tick of the last message from each replica. Reachability relies on these ticks only while this replica is
+    // awake, because a sleeping (quiescent) group exchanges no messages.
     private readonly SortedList<ReplicaId, long> _lastContactTick = [];
 
     /// <summary>
-    /// True if this replica leads, or its leader is reachable. Knowing a leader is not enough, because a replica that
-    /// may not campaign never forgets one.
+    /// True if this replica is the leader, or its leader is reachable. Knowing a leader is not enough, because a
+    /// replica that may not campaign never forgets a failed leader.
     /// </summary>
     public bool HasLeaderContact => raft.Role == Role.Leader || IsReachable(raft.Leader);
 
@@ -23,13 +23,16 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
     public bool HasNoLeader => !replica.IsTombstoned && !HasLeaderContact;
 
     /// <summary>
-    /// True if this replica leads and every other voter has acknowledged a part of its log. Each of them then has the
-    /// state that precedes that part.
+    /// True if this replica is the leader and every other voter has acknowledged at least one entry. Each voter then
+    /// has the state that precedes its acknowledged entries.
     /// </summary>
     public bool AllVotersHaveState => raft.CanChangeMembership && raft.Status is { } status
         && status.Followers.All(follower => !status.Membership.IsVoter(follower.Id) || follower.Match > LogIndex.Zero);
 
-    /// <summary>True if an index is at least nine tenths of the last: etcd's condition for a promotion.</summary>
+    /// <summary>
+    /// True if a match index is at least nine tenths of the last index, which is etcd's condition for promoting a
+    /// learner.
+    /// </summary>
     public static bool IsInSync(LogIndex match, LogIndex last) => (UInt128)match.Value * 10 >= (UInt128)last.Value * 9;
 
     /// <summary>Records that a message from another replica has arrived.</summary>
@@ -53,7 +56,7 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
         : _lastContactTick.TryGetValue(other, out long lastContact)
             && loop.Now - lastContact <= loop.Config.Raft.ElectionTicks;
 
-    /// <summary>True if a message of a replica has arrived after this tick.</summary>
+    /// <summary>True if a message from a replica has arrived after this tick.</summary>
     public bool HasContactAfter(ReplicaId other, long tick) => _lastContactTick.GetValueOrDefault(other) > tick;
 
     /// <summary>True if the node of a replica is reachable, judging by the traffic of all groups.</summary>
@@ -72,7 +75,8 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
         2 * voters.Count(voter => voter == replica.Id || IsReachable(voter)) > voters.Length;
 
     /// <summary>
-    /// True if a quorum of the voters is reachable after these steps. Otherwise the group would stall.
+    /// True if a quorum of the voters would be reachable after these steps. Otherwise the change would make the group
+    /// unavailable.
     /// </summary>
     public bool ReachesQuorumAfter(ImmutableArray<(MembershipStep Step, ReplicaId Replica)> steps) => ReachesQuorumOf(
     [
@@ -80,12 +84,15 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
         .. steps.Where(static step => step.Step == MembershipStep.AddVoter).Select(static step => step.Replica),
     ]);
 
-    /// <summary>True if this replica leads and the other one holds at least nine tenths of its log.</summary>
+    /// <summary>
+    /// True if this replica is the leader, and the other replica holds at least nine tenths of the leader's log.
+    /// </summary>
     public bool IsInSync(ReplicaId other) => MatchOf(other) is { } match && IsInSync(match, raft.LastIndex);
 
     /// <summary>
-    /// True if the other replica is reachable and lacks few entries, so its vote can replace another without weakening
-    /// the group. Nine tenths of a long log are not enough for that.
+    /// True if the other replica is reachable and is at most <see cref="MaxMissingEntries"/> entries behind, so that it
+    /// can replace another voter without reducing the group's fault tolerance. Nine tenths of a long log would not be
+    /// enough for that purpose.
     /// </summary>
     public bool IsCaughtUp(ReplicaId other) => MatchOf(other) is { } match && IsInSync(match, raft.LastIndex)
         && IsReachable(other) && raft.LastIndex - match <= MaxMissingEntries;

@@ -5,8 +5,8 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Moves the member and keyspace records from the first shard to the cluster group (a dedicated Raft group), once all
-/// members support that. It stores no progress: each leader derives the next step from the state of the two groups.
-/// ClusterMove.md lists the steps, and explains why a crash between any two of them is safe.
+/// members support the cluster group. This class stores no progress: each leader derives the next step from the state
+/// of the two groups. ClusterMove.md lists the steps, and explains why a crash between any two steps is safe.
 /// </summary>
 internal sealed class ClusterMove(NodeCore node, ReplicaReconciler reconciler)
 {
@@ -39,7 +39,7 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler reconciler)
             }
         }
 
-        // A forced recovery has kept a replica of the cluster group that never received the records.
+        // Handles a forced recovery that has kept a replica of the cluster group which never received the records.
         if (state == ClusterRecordsState.Given && node.Find(ShardId.Cluster) is
             { ClusterRecords.State: ClusterRecordsState.Awaited, CanChangeMembers: true } recovered)
         {

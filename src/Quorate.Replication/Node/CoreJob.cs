@@ -3,14 +3,18 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// A job that calls <see cref="NodeJob.Run"/> on a job thread, and then <see cref="Finished"/> on the loop.
+/// A background job whose <see cref="NodeJob.Run"/> is called on a job thread, and whose <see cref="Finished"/> is then
+/// called on the event loop.
 /// </summary>
 internal abstract class CoreJob : NodeJob
 {
     public abstract void Finished(Exception? failure);
 }
 
-/// <summary>A job made of two delegates: the file I/O for a job thread, and its completion for the loop.</summary>
+/// <summary>
+/// A job made of two delegates: the file I/O, which runs on a job thread, and the completion callback, which runs on
+/// the event loop.
+/// </summary>
 internal sealed class FileJob(string name, Action run, Action<Exception?> finished) : CoreJob
 {
     public override string Name => name;

@@ -4,11 +4,13 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Detects a stalled disk, on which a WAL write or fsync does not finish, and transfers this node's leaderships to
-/// other members. Such a leader still sends heartbeats, so no follower would replace it. Leaderships are also
-/// transferred while the disk is nearly full.
+/// other members. A leader with a stalled disk still sends heartbeats, so no follower would replace it. Leaderships are
+/// also transferred while the disk is nearly full.
 /// </summary>
 /// <param name="node">The node.</param>
-/// <param name="placement">Exchanges loads with the other members; null if the node does not.</param>
+/// <param name="placement">
+/// Exchanges load reports with the other members; null if the node does not take part in placement.
+/// </param>
 internal sealed class DiskStallDetector(NodeCore node, PlacementRunner? placement)
 {
     private readonly LogLane[] _lanes =
@@ -20,7 +22,8 @@ internal sealed class DiskStallDetector(NodeCore node, PlacementRunner? placemen
     private bool _isFull;
 
     /// <summary>
-    /// True from when a WAL batch exceeds the time limit until one completes in time or none is pending. Any thread.
+    /// True from the time when a WAL batch exceeds the time limit, until a batch completes within the limit or no batch
+    /// is pending. Thread-safe.
     /// </summary>
     public bool IsStalled { get; private set; }
 
@@ -69,7 +72,8 @@ internal sealed class DiskStallDetector(NodeCore node, PlacementRunner? placemen
             return;
         }
 
-        // If all members share the storage that stalls, their reports arrive within this time.
+        // Delay the transfers. If all members share the stalled storage, their load reports arrive within this time,
+        // and no leadership is transferred to them.
         _nextTransferTick = node.Now + node.Config.Raft.ElectionTicks;
         long waited = (node.Now - _waitStartTick) * node.Config.TickMilliseconds;
         node.ReportAlarming(
@@ -79,10 +83,10 @@ internal sealed class DiskStallDetector(NodeCore node, PlacementRunner? placemen
 
     private void TransferLeaderships()
     {
-        // A transfer that fails holds up proposals for one election timeout.
+        // A failed transfer blocks proposals for one election timeout, so the attempts are spaced further apart.
         _nextTransferTick = node.Now + (3L * node.Config.Raft.ElectionTicks);
 
-        // A member that is full too, or in maintenance, would hand the leadership back.
+        // A member whose disk is full too, or that is in maintenance mode, would transfer the leadership back.
         NodeId[] eligibleNodes = placement?.EligibleLeaders() ?? [];
         foreach (ShardId shard in node.Shards)
         {
@@ -96,7 +100,8 @@ internal sealed class DiskStallDetector(NodeCore node, PlacementRunner? placemen
 
             ReplicaId[] candidates = [.. replica.Membership.Voters.Where(voter => CanLead(replica, voter))];
 
-            // This member cannot store a vote. Without a quorum of others the shard would lose its reads too.
+            // This member cannot persist a vote, so the new leader needs a quorum of the other voters. Without that
+            // quorum, the shard would have no leader and could not serve reads either.
             if (2 * candidates.Length > replica.Membership.Voters.Length)
             {
                 replica.TransferToBestVoter(candidates.Contains);

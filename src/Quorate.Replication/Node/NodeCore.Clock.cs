@@ -5,7 +5,8 @@ namespace Quorate.Replication;
 /// <summary>Connects the <see cref="AgreedClock"/> to the other members and to the loops.</summary>
 public sealed partial class NodeCore : IClockEnvironment
 {
-    // The newest timestamp in the data loops' replicas, which the system loop cannot read once those loops run.
+    // The newest entry timestamp in the data loops' replicas when the node was opened. The system loop cannot read
+    // those replicas once the data loops run.
     private long _lastStampAtOpening;
 
     /// <summary>The wall-clock time on which the cluster's voters agree.</summary>
@@ -27,7 +28,8 @@ public sealed partial class NodeCore : IClockEnvironment
         if (Clock.State is var state && state != View.Clock) { Publish(View with { Clock = state }); }
     }
 
-    // A member that starts alone timestamps its single-voter shards by its own clock, so those are ignored.
+    // A member that starts without reaching its peers timestamps the entries of its single-voter shards with its own
+    // clock, so those shards are ignored.
     private long LastStampOf(IEnumerable<Replica> replicas) => replicas
         .Where(replica => replica.Members.NodesOfVoters.Any(voter => voter != Config.Node))
         .Select(static replica => replica.LastStamp.UnixMilliseconds).DefaultIfEmpty().Max();

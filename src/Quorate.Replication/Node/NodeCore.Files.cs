@@ -3,12 +3,12 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>A file without which the node could not start again with all its data.</summary>
-/// <param name="Path">Its path within the data directory.</param>
-/// <param name="IsConstant">True if the node never replaces it.</param>
+/// <param name="Path">The file's path within the data directory.</param>
+/// <param name="IsConstant">True if the node never replaces the file.</param>
 public readonly record struct RequiredFile(string Path, bool IsConstant)
 {
     /// <summary>
-    /// The replica that needs the file. A replica that replaces it has different files under the same paths.
+    /// The replica that needs the file. A later replica of the same shard has different files under the same paths.
     /// </summary>
     internal Replica? Owner { get; init; }
 }
@@ -17,7 +17,7 @@ public readonly record struct RequiredFile(string Path, bool IsConstant)
 public sealed partial class NodeCore
 {
     /// <summary>
-    /// Lists the identity file, the encryption keys, and each replica's descriptor and manifest. Any thread.
+    /// Lists the identity file, the encryption keys, and each replica's descriptor and manifest. Thread-safe.
     /// </summary>
     public IEnumerable<RequiredFile> RequiredFiles()
     {
@@ -26,7 +26,7 @@ public sealed partial class NodeCore
         return files.Prepend(new(NodeIdentity.FileName, IsConstant: true));
     }
 
-    /// <summary>False if the node no longer uses the file, and may have deleted it. Any thread.</summary>
+    /// <summary>False if the node no longer uses the file, and may have deleted it. Thread-safe.</summary>
     public bool Requires(RequiredFile file) =>
         file.Owner is not { } owner || (FindUnchecked(owner.Shard) == owner && FilesOf(owner).Contains(file));
 

@@ -5,31 +5,35 @@ using Quorate.Storage.Wal;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Opens a data directory: its existing replicas in parallel, and then the initial replicas of a new node.
+/// Opens a data directory: first its existing replicas, in parallel, and then the initial replicas of a new node.
 /// </summary>
 public sealed partial class NodeCore
 {
-    /// <summary>The directory of the log, within the data directory.</summary>
+    /// <summary>The directory of the write-ahead log (WAL), within the data directory.</summary>
     public const string WalDirectory = "wal";
 
     /// <summary>The file in which the host keeps the data keys of an encrypted data directory.</summary>
     public const string KeysFileName = "keys";
 
-    private readonly List<(ShardId Shard, string Damage)> _damageAtOpening = []; // The host may not be called yet.
+    // Reported later, because the host must not be called while the node opens.
+    private readonly List<(ShardId Shard, string Damage)> _damageAtOpening = [];
 
     /// <summary>
-    /// Opens the data directory (created if empty): checks its identity, opens log and engines, replays.
+    /// Opens the data directory, and initializes it if it is empty. This checks the directory's identity, opens the WAL
+    /// and the storage engines, and recovers each replica's Raft state from the WAL.
     /// </summary>
     /// <param name="files">The data directory.</param>
     /// <param name="config">The node's configuration.</param>
-    /// <param name="hosts">Gives the host of each loop. The node calls none of them before this returns.</param>
+    /// <param name="hosts">Returns the host of each loop. The node calls no host before this method returns.</param>
     /// <param name="session">
-    /// Identifies this run of the node in the deduplication of retried commands; never used before by any node.
+    /// Identifies this incarnation of the node in the deduplication of retried commands. No node may have used this ID
+    /// before.
     /// </param>
     /// <param name="random">Randomizes election timeouts and new ids.</param>
-    /// <param name="log">The opened log: the host writes the batches to it.</param>
+    /// <param name="log">The opened WAL, to which the host writes the batches.</param>
     /// <exception cref="WrongDataDirectoryException">
-    /// It belongs to another cluster or node, or to a format this build does not know. Nothing was changed.
+    /// The directory belongs to another cluster or node, has a format that this build does not know, or belongs to a
+    /// member that was declared lost. Nothing was changed.
     /// </exception>
     /// <exception cref="CorruptFileException">A file is corrupt. No data was dropped.</exception>
     /// <exception cref="DiskException">A disk operation failed.</exception>
@@ -84,7 +88,7 @@ public sealed partial class NodeCore
         return NodeIdentity.Read(files) is (var cluster, var node) ? new(cluster, node, ReplicaStore.List(files).Any()) : null;
     }
 
-    /// <summary>True if a data directory has data that is encrypted.</summary>
+    /// <summary>True if a data directory contains encrypted data.</summary>
     public static bool IsEncrypted(IFileSystem files)
     {
         ArgumentNullException.ThrowIfNull(files);
@@ -92,8 +96,8 @@ public sealed partial class NodeCore
     }
 
     /// <summary>
-    /// The member that reported that a forced recovery from quorum loss declared this directory's member lost; null if
-    /// none did.
+    /// If a forced recovery from quorum loss declared this directory's member lost, returns the member that reported
+    /// this. Otherwise returns null.
     /// </summary>
     /// <exception cref="CorruptFileException">The file is corrupt.</exception>
     public static NodeId? DeclaredLostBy(IFileSystem files)
@@ -140,8 +144,8 @@ public sealed partial class NodeCore
         ReplicaStore.CheckDescriptorsExist(Files, recovery);
         var recovered = recovery.Shards.ToDictionary(static shard => shard.Shard);
 
-        // The shards that store the map are opened first, because the flushed map decides which other replicas are
-        // gone.
+        // The shards that store the map are opened first, because the flushed map decides which other replicas have
+        // been removed.
         foreach (IGrouping<int, ShardId> batch in ReplicaStore.List(Files).GroupBy(static shard => shard == ShardId.Cluster ? 0 : shard == ShardId.First ? 1 : 2).OrderBy(static batch => batch.Key))
         {
             OpenInParallel([.. batch.Select(shard => PrepareOpen(shard, recovered.GetValueOrDefault(shard)))
@@ -149,13 +153,13 @@ public sealed partial class NodeCore
         }
     }
 
-    // Returns null if the replica has left this node. Its files are then deleted.
+    // Returns null if the replica has been removed from this node. Its files are then scheduled for deletion.
     private ReplicaOpener? PrepareOpen(ShardId shard, RecoveredShard? recovered)
     {
         (ShardDescriptor descriptor, ReplicaId self) = ReplicaStore.ReadDescriptor(Files, shard);
 
-        // If the WAL has no records of a replica, it has either left and been dropped, or has not voted or acknowledged
-        // anything yet.
+        // If the WAL has no records of a replica, then either the replica was removed and its records were dropped, or
+        // the replica has not voted or acknowledged anything yet.
         if (!Map.MayDiscard(Config.Node, shard, self, hasLeft: recovered is null || recovered.Tombstones.Contains(self))) { return new(this, descriptor, self, recovered); }
         Reconciler.ScheduleDeletion(shard);
         return null;
@@ -186,8 +190,9 @@ public sealed partial class NodeCore
         }
     }
 
-    // A replica that cannot be opened is marked at once, without waiting until its peers hold its entries. The last
-    // entry that it may have acknowledged is in the WAL, or in an earlier repair marker.
+    // A replica that cannot be opened is marked as damaged immediately, without waiting until its peers hold its
+    // entries. The last entry that the replica may have acknowledged is known from the WAL, or from an earlier repair
+    // marker.
     private void MarkDamaged(string directory, RecoveredShard? recovered, CorruptFileException damage)
     {
         LogPosition voteFloor = recovered is { Entries: [.., var last] } ? last.Position
@@ -206,7 +211,8 @@ public sealed partial class NodeCore
     {
         ReplicaStore.DeleteLeftovers(Files);
 
-        // The node is past its bootstrap, so a missing shard has left it.
+        // The node has completed its bootstrap, so a missing bootstrap shard has been removed and must not be created
+        // again.
         if (_replicas.ContainsKey(ShardId.Cluster)) { return; }
         foreach (ShardDescriptor descriptor in Config.Bootstrap)
         {
@@ -225,8 +231,8 @@ public sealed partial class NodeCore
     }
 
     /// <summary>
-    /// Opens one existing replica. <see cref="Run"/> changes no state of the node, so any thread may call it. The
-    /// random numbers and ids are drawn beforehand, in shard order, which keeps them deterministic.
+    /// Opens one existing replica. <see cref="Run"/> changes no state of the node, so any thread may call that method.
+    /// The random numbers and ids are generated beforehand, in shard order, which keeps them deterministic.
     /// </summary>
     private sealed class ReplicaOpener(
         NodeCore node, ShardDescriptor descriptor, ReplicaId self, RecoveredShard? recovered)
@@ -239,10 +245,12 @@ public sealed partial class NodeCore
 
         public RecoveredShard? Recovered => recovered;
 
-        /// <summary>The replica; null until it is open.</summary>
+        /// <summary>The replica; null until it has been opened.</summary>
         public Replica? Replica { get; private set; }
 
-        /// <summary>The corruption that prevented the opening, if peers can rebuild the replica.</summary>
+        /// <summary>
+        /// The corruption that prevented the replica from opening. Set only if peers can rebuild the replica.
+        /// </summary>
         public CorruptFileException? Damage { get; private set; }
 
         // True if the replica's creation may be incomplete: it has no WAL records, and is not a bootstrap shard.
@@ -262,7 +270,8 @@ public sealed partial class NodeCore
             }
             catch (DiskException full) when (full.Fault == DiskFault.Full && IsUnfinished)
             {
-                // It has not voted or acknowledged anything. The node creates it again when there is room.
+                // The replica has not voted or acknowledged anything. The node creates the replica again when the disk
+                // has free space.
             }
         }
 

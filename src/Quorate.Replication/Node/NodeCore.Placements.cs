@@ -6,22 +6,27 @@ namespace Quorate.Replication;
 /// <summary>The actual and the desired placement of replicas. See Placements.md.</summary>
 public sealed partial class NodeCore
 {
-    /// <summary>What this node knows about volumes, the shards that store object data in files. Any thread.</summary>
+    /// <summary>What this node knows about volumes, the shards that store object data in files. Thread-safe.</summary>
     public INodeVolumes Volumes => VolumeHost;
 
     internal NodeVolumes VolumeHost { get; }
 
-    /// <summary>True while files of replicas that have left this node are yet to be deleted. Any thread.</summary>
+    /// <summary>
+    /// True while the files of removed replicas are waiting to be deleted. Also true while a replica is being created
+    /// or compared with the shard map. Thread-safe.
+    /// </summary>
     public bool IsDeletingReplicas => Reconciler.IsBusy;
 
     /// <summary>
-    /// The replication lag of this standby member: the staleness of its least recent replica. It is null on any other
-    /// member, and <see cref="TimeSpan.MaxValue"/> until every replica has caught up once since the start. Any thread.
+    /// The replication lag of this standby member, which is the staleness of its most stale replica. The lag is null on
+    /// any other member, and is <see cref="TimeSpan.MaxValue"/> until every replica has caught up once since the node
+    /// started. Thread-safe.
     /// </summary>
     public TimeSpan? StandbyLag => Standby.Lag;
 
     /// <summary>
-    /// See <see cref="ShardMap.NodesHosting"/>. Only a standby member includes standby members. Any thread.
+    /// See <see cref="ShardMap.NodesHosting"/>. The result includes standby members only if this node is a standby
+    /// member. Thread-safe.
     /// </summary>
     public ImmutableArray<NodeId> NodesHosting(ShardId shard) => Map.NodesHosting(shard, Map.IsStandby(Config.Node));
 
@@ -29,7 +34,7 @@ public sealed partial class NodeCore
     public void BeginSwitchover(
         NodeId to, Action<RequestOutcome> completed) => ProposeMapChange(HostCommand.Switchover(to), completed);
 
-    /// <summary>True if this node's replica of the shard was removed from its group. Any thread.</summary>
+    /// <summary>True if this node's replica of the shard was removed from its group. Thread-safe.</summary>
     public bool IsRemovedFrom(ShardId shard) => _replicas.TryGetValue(shard, out Replica? replica) && replica.IsTombstoned;
 
     /// <summary>Proposes to add or remove a node's replica of a shard. <see cref="Map"/> shows the result.</summary>
@@ -44,7 +49,7 @@ public sealed partial class NodeCore
         ProposeMapChange(HostCommand.Move(move), completed);
 
     /// <summary>
-    /// Replaces a site (an independent full copy of a keyspace) with an empty one on the same members, provided that
+    /// Replaces a site (an independent full copy of a keyspace) with an empty site on the same members, provided that
     /// another site has the data.
     /// </summary>
     public void ReplaceSite(ShardId site, Action<RequestOutcome> completed) =>
@@ -61,13 +66,15 @@ public sealed partial class NodeCore
         else { completed(RequestOutcome.NoShard); }
     }
 
-    /// <summary>Adds a volume to a keyspace, unless one was added since the caller read it.</summary>
-    /// <param name="keyspace">The keyspace as the caller knows it. A restore may still be filling it.</param>
+    /// <summary>
+    /// Adds a volume to a keyspace, unless another volume was added since the caller read the keyspace.
+    /// </summary>
+    /// <param name="keyspace">The keyspace as the caller knows it. A restore may still be loading the keyspace.</param>
     /// <param name="isCoded">True if the volume is to use the keyspace's erasure code.</param>
     /// <param name="isConnected">False for a member to which the host has no connection.</param>
     /// <param name="completed">
-    /// Gets Done once <see cref="Keyspaces"/> lists a further volume, NoSpace if too few members have room, and
-    /// NoLeader if too few are reachable. The call can be repeated after any outcome.
+    /// Receives Done once <see cref="Keyspaces"/> lists an additional volume, NoSpace if too few members have free
+    /// space, and NoLeader if too few members are reachable. The call may be retried after any outcome.
     /// </param>
     public void AddVolume(
         Keyspace keyspace, bool isCoded, Func<NodeId, bool> isConnected, Action<RequestOutcome> completed) =>

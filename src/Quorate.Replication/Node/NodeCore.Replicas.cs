@@ -6,15 +6,15 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The node's table of replicas, including tombstones (replicas that were removed from their Raft group). Only the
-/// system loop (event loop 0) changes it. To change a replica of another loop (a data loop), it needs a control turn,
-/// in which all data loops pause.
+/// system loop (event loop 0) changes the table. To change a replica of another loop (a data loop), the system loop
+/// needs a control turn, in which all data loops pause.
 /// </summary>
 public sealed partial class NodeCore
 {
     internal bool HasReplica(ShardId shard) => _replicas.ContainsKey(shard);
 
     /// <summary>
-    /// Finds a replica or tombstone from any thread. The caller may read only its thread-safe members.
+    /// Finds a replica or tombstone. Thread-safe, but the caller may read only the replica's thread-safe members.
     /// </summary>
     internal Replica? Peek(ShardId shard) => _replicas.GetValueOrDefault(shard);
 
@@ -58,7 +58,9 @@ public sealed partial class NodeCore
         replica.Loop.Remove(replica);
     }
 
-    /// <summary>Quarantines the files of a damaged replica, and replaces it with a blank one. See Damage.md.</summary>
+    /// <summary>
+    /// Quarantines the files of a damaged replica, and replaces it with an empty replica. See Damage.md.
+    /// </summary>
     internal void ReplaceDamaged(Replica replica)
     {
         replica.AwaitsReplacement = false;
@@ -78,8 +80,8 @@ public sealed partial class NodeCore
     }
 
     /// <summary>
-    /// Creates the replica to which a leader or a candidate has sent a message. A candidate may need its vote, because
-    /// the leader that added it may never have reached this node.
+    /// Creates the missing replica to which a leader or a candidate has sent a message. A candidate may need the
+    /// replica's vote, because the leader that added the replica may never have reached this node.
     /// </summary>
     internal Replica? CreateReplicaFor(RaftMessage message)
     {
@@ -91,8 +93,8 @@ public sealed partial class NodeCore
     }
 
     /// <summary>
-    /// Creates an empty replica that was added to its shard. Returns null if that is refused or deferred; the peer then
-    /// repeats its message.
+    /// Creates an empty replica that was added to its shard. Returns null if the creation is refused or deferred. The
+    /// peer then resends its message.
     /// </summary>
     internal Replica? CreateJoiningReplica(ShardId shard, ReplicaId self, int machine)
     {
@@ -102,7 +104,8 @@ public sealed partial class NodeCore
             return null;
         }
 
-        // While the cluster group's replica is being repaired, its map may be too old to show which replicas have left.
+        // While the cluster group's replica is being repaired, its map may be too old to show which replicas have been
+        // removed.
         if (Map.ControlsPlacementOf(shard) || Peek(ShardId.Cluster) is { IsRepaired: false }) { return null; }
         if (HasReplica(shard) || IsStopping || Config.Machines(shard, machine) is null) { return null; }
         if (shard != ShardId.First && !ControlTurns.AreDataLoopsPaused)

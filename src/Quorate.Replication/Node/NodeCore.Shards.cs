@@ -6,38 +6,44 @@ using Quorate.Storage.Engine;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Operations on one shard. Those without a result are passed to the shard's event loop. Those with a result need a
-/// control turn, in which all loops except loop 0 pause.
+/// Operations on one shard. An operation without a result is posted to the shard's event loop. An operation with a
+/// result needs a control turn, in which all loops except loop 0 pause.
 /// </summary>
 public sealed partial class NodeCore
 {
-    /// <summary>Passes a command to its shard's loop. A host with threads gives it to that loop directly.</summary>
+    /// <summary>
+    /// Posts a command to its shard's loop. A multithreaded host passes commands to that loop directly instead.
+    /// </summary>
     public void Propose(ProposeRequest request)
     {
         ShardLoop loop = LoopOf(request.Shard) ?? SystemLoop;
         loop.RunOnLoop(() => loop.Propose(request));
     }
 
-    /// <summary>Passes a read to its shard's loop. A host with threads gives it to that loop directly.</summary>
+    /// <summary>
+    /// Posts a read to its shard's loop. A multithreaded host passes reads to that loop directly instead.
+    /// </summary>
     public void Read(ReadRequest request)
     {
         ShardLoop loop = LoopOf(request.Shard) ?? SystemLoop;
         loop.RunOnLoop(() => loop.Read(request));
     }
 
-    /// <summary>Starts a ReadIndex round that no read waits for, so that later reads need not wait either.</summary>
+    /// <summary>
+    /// Starts a ReadIndex round in the background, so that later bounded-staleness reads can be served without waiting.
+    /// </summary>
     public void RenewReadProof(ShardId shard)
     {
         if (!IsStopping) { RunOnReplica(shard, static replica => replica.RefreshReadProof()); }
     }
 
-    /// <summary>Transfers the leadership of a shard to another replica, if this node leads it.</summary>
+    /// <summary>Transfers the leadership of a shard to another replica, if this node leads the shard.</summary>
     public void TransferLeadership(ShardId shard, ReplicaId to) =>
         RunOnReplica(shard, replica => replica.TransferLeadership(to));
 
     /// <summary>
-    /// Transfers leadership for an operator. It reports the outcome, and pins the leader so that the planner does not
-    /// move it.
+    /// Transfers leadership at an operator's request, and reports the outcome. If leader balancing is enabled, the new
+    /// leader is pinned, so that the planner does not move the leadership again.
     /// </summary>
     public void TransferAndPinLeadership(LeadershipTransferRequest request)
     {
@@ -56,33 +62,43 @@ public sealed partial class NodeCore
     public void Reclaim(ShardId shard, ValueErasure erasure = ValueErasure.All) =>
         RunOnReplica(shard, replica => replica.Reclaim(erasure));
 
-    /// <summary>Campaigns for a shard soon, unless it has a leader by then.</summary>
+    /// <summary>
+    /// Starts an election for a shard within one heartbeat interval, unless the shard has a leader by then.
+    /// </summary>
     public void CampaignSoon(ShardId shard) => RunOnReplica(shard, static replica => replica.CampaignSoon());
 
     /// <summary>
     /// Reports corruption that the reader of a view has found, so that the peers rebuild the replica.
     /// </summary>
-    /// <param name="shard">The shard. One that this node does not have is ignored.</param>
-    /// <param name="damage">What was found. Damage of files that are no longer in use is ignored.</param>
+    /// <param name="shard">The shard. The call is ignored if this node has no replica of the shard.</param>
+    /// <param name="damage">
+    /// The corruption that was found. Damage in files that are no longer in use is ignored.
+    /// </param>
     public void ReportCorruption(ShardId shard, CorruptFileException damage) =>
         RunOnReplica(shard, replica => replica.Loop.OnReadCorruption(shard, damage));
 
-    /// <summary>Proposes a change of a shard's membership, if this node leads it.</summary>
+    /// <summary>Proposes a change of a shard's membership, if this node leads the shard.</summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="change">The change; its context is filled in here.</param>
-    /// <param name="places">The members of the replicas that the change adds.</param>
+    /// <param name="change">The change. This method sets the change's context.</param>
+    /// <param name="places">The nodes of the replicas that the change adds.</param>
     public ProposeOutcome ChangeMembership(
         ShardId shard, MembershipChange change, ImmutableArray<ReplicaLocation> places) =>
         Find(shard)?.MemberChanges.Propose(change, places) ?? ProposeOutcome.NotLeader;
 
-    /// <summary>Advances a shard's clock if this node leads it, so that users' tests can let leases expire.</summary>
+    /// <summary>
+    /// Advances a shard's clock if this node leads the shard, so that users' tests can let leases expire.
+    /// </summary>
     /// <param name="shard">The shard.</param>
     /// <param name="until">The minimum value of <see cref="CommittedCommand.Clock"/>, in milliseconds.</param>
-    /// <param name="date">The Unix time in milliseconds that the shard's stamps must have reached too.</param>
-    /// <returns>True once both are reached and all that was due has been done. Otherwise call it again.</returns>
+    /// <param name="date">
+    /// The Unix time in milliseconds that the timestamps of the shard's entries must also reach.
+    /// </param>
+    /// <returns>
+    /// True once both times are reached and all timers that were due have fired. Otherwise, call this method again.
+    /// </returns>
     public bool AdvanceClock(ShardId shard, long until, long date) => Find(shard)?.PassTime(until, date) ?? false;
 
-    /// <summary>The time on a shard's clock; null unless this node leads it.</summary>
+    /// <summary>The time on a shard's clock; null unless this node leads the shard.</summary>
     public long? ClockOf(ShardId shard) => FindUnchecked(shard)?.LeaderClock;
 
     /// <summary>The state of a shard; null if this node has no such shard.</summary>
@@ -92,16 +108,19 @@ public sealed partial class NodeCore
     public ShardDetail? DetailOf(
         ShardId shard, int entries) => FindUnchecked(shard)?.Detail(entries, SystemLoop.Liveness);
 
-    /// <summary>True if there is a replica of the shard, and it sleeps.</summary>
+    /// <summary>True if this node has a replica of the shard, and that replica is asleep.</summary>
     public bool IsAsleep(ShardId shard) => FindUnchecked(shard) is { IsAsleep: true };
 
-    /// <summary>The hash of a shard's logical state, and the index that it has applied. It reads all data.</summary>
+    /// <summary>
+    /// Returns the hash of a shard's logical state, and the shard's applied index. The call reads all of the shard's
+    /// data.
+    /// </summary>
     public (LogIndex Applied, ulong Hash) HashOf(ShardId shard) => _replicas[shard].Hash();
 
     /// <summary>True while a replica has applied only a part of an entry, so that its state matches no index.</summary>
     public bool HasPartialEntry(ShardId shard) => _replicas[shard].IsEntryPartlyApplied;
 
-    /// <summary>Runs an action on the shard's loop, if the shard has a replica then.</summary>
+    /// <summary>Runs an action on the shard's loop, if the shard still has a replica when the action runs.</summary>
     internal void RunOnReplica(ShardId shard, Action<Replica> action)
     {
         ShardLoop? loop = LoopOf(shard);

@@ -6,9 +6,9 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// The core of a cluster member, without threads, sockets or clocks: its event loops, its table of replicas, and the
-/// controllers that create, move and remove them. It is deterministic. Unless a method's documentation says otherwise,
-/// it must be called in a turn (one iteration) of the system loop, which is loop 0. A control turn is one in which all
-/// other loops pause. See Loops.md.
+/// controllers that create, move and remove replicas. The core is deterministic. Unless documented otherwise, each
+/// method must be called in a turn (one iteration) of the system loop, which is loop 0. The other loops are called data
+/// loops. A control turn is a turn of the system loop in which all data loops are paused. See Loops.md.
 /// </summary>
 public sealed partial class NodeCore : IDisposable
 {
@@ -56,26 +56,28 @@ public sealed partial class NodeCore : IDisposable
         VolumeHost = new(this, Runner);
     }
 
-    /// <summary>The system loop, and then the data loops. Any thread.</summary>
+    /// <summary>The system loop, and then the data loops. Thread-safe.</summary>
     public ImmutableArray<ShardLoop> Loops { get; }
 
-    /// <summary>The loop of the system shards and the controllers. Without data loops it has all shards.</summary>
+    /// <summary>
+    /// The loop that runs the system shards and the controllers. If there are no data loops, this loop runs all shards.
+    /// </summary>
     public ShardLoop SystemLoop => Loops[0];
 
-    /// <summary>The shards of this node, ordered by id. Any thread.</summary>
+    /// <summary>The shards of this node, ordered by id. Thread-safe.</summary>
     public ImmutableArray<ShardId> Shards => [.. _replicas.Keys];
 
     /// <summary>
-    /// The keyspaces, as far as this node has applied them. Their replicas may not exist yet. Any thread.
+    /// The keyspaces according to this node's applied state. Their replicas may not exist yet. Thread-safe.
     /// </summary>
     public KeyspaceList Keyspaces => Map.Keyspaces;
 
-    /// <summary>The desired state of all shards, as far as this node has applied it. Any thread.</summary>
+    /// <summary>The desired state of all shards, according to this node's applied state. Thread-safe.</summary>
     public ShardMap Map => View.Map;
 
     /// <summary>
     /// While true, ordinary commands (<see cref="CommandUrgency"/>) are refused with
-    /// <see cref="RequestOutcome.NoSpace"/>. When it becomes true, the node transfers its leaderships.
+    /// <see cref="RequestOutcome.NoSpace"/>. When this property becomes true, the node transfers its leaderships.
     /// </summary>
     public bool DiskNearlyFull
     {
@@ -87,7 +89,9 @@ public sealed partial class NodeCore : IDisposable
         }
     }
 
-    /// <summary>How much room the disk has left. The other members learn of a change at once.</summary>
+    /// <summary>
+    /// How urgently garbage must be freed on this node's disk. A change is reported to the other members immediately.
+    /// </summary>
     public SpaceLevel Space
     {
         get => View.Space;
@@ -99,8 +103,9 @@ public sealed partial class NodeCore : IDisposable
     }
 
     /// <summary>
-    /// The <see cref="FeatureLevel"/> that all members support. Entries record it, and are applied by its rules. The
-    /// host raises it once every member has reported its own. Any thread may read it.
+    /// The <see cref="FeatureLevel"/> that all members support. Each entry records this level, and is applied by the
+    /// rules of that level. The host raises the level once every member has reported the level that it supports. Safe
+    /// to read from any thread.
     /// </summary>
     public int Level
     {
@@ -108,41 +113,46 @@ public sealed partial class NodeCore : IDisposable
         set => Publish(View with { Level = value });
     }
 
-    /// <summary>True if a command was refused since the disk became nearly full. Any thread.</summary>
+    /// <summary>True if a command was refused since the disk became nearly full. Thread-safe.</summary>
     public bool HasRefusedForSpace { get; internal set; }
 
-    /// <summary>True while an fsync of the log exceeds <see cref="NodeConfig.StallTicks"/>. Any thread.</summary>
+    /// <summary>True while an fsync of the log exceeds <see cref="NodeConfig.StallTicks"/>. Thread-safe.</summary>
     public bool DiskStalled => _stalls.IsStalled;
 
-    /// <summary>The names of the keyspaces whose writes this node refuses for their quota. Any thread.</summary>
+    /// <summary>
+    /// The names of the keyspaces that have reached their quota, so this node refuses their writes. Thread-safe.
+    /// </summary>
     public ImmutableArray<string> OverQuota => Quotas.OverQuota;
 
     /// <summary>
-    /// The members that a forced recovery from quorum loss declared permanently lost, as recorded here. Any thread.
+    /// The members that a forced recovery from quorum loss declared permanently lost, as recorded on this node.
+    /// Thread-safe.
     /// </summary>
     public ImmutableSortedSet<NodeId> LostMembers => View.LostMembers.Members;
 
     /// <summary>
-    /// True while no replica may campaign, because the member may have been declared lost. Any thread.
+    /// True while no replica may campaign, because the member may have been declared lost. Thread-safe.
     /// </summary>
     public bool IsCampaignBlocked => View.IsCampaignBlocked;
 
     /// <summary>
     /// True if <see cref="IsCampaignBlocked"/> has lasted beyond <see cref="NodeConfig.StartWaitTicks"/>, because the
-    /// standby region may have taken over. Any thread.
+    /// standby region may have taken over. Thread-safe.
     /// </summary>
     public bool AwaitsTakeoverCheck => View.AwaitsTakeoverCheck;
 
-    /// <summary>The number of sleeping (quiescent) replicas. Any thread.</summary>
+    /// <summary>The number of sleeping (quiescent) replicas. Thread-safe.</summary>
     public int SleepingReplicaCount => _replicas.Values.Count(static replica => replica.IsAsleep);
 
-    /// <summary>How often a sleeping replica has closed its files. Any thread.</summary>
+    /// <summary>The number of times that a sleeping replica has closed its files. Thread-safe.</summary>
     public long IdleCloseCount => Loops.Sum(static loop => loop.Sleep.IdleCloseCount);
 
-    /// <summary>The bytes of all memtables; 0 without <see cref="NodeConfig.WriteMemoryBytes"/>. Any thread.</summary>
+    /// <summary>
+    /// The total size of all memtables; 0 if <see cref="NodeConfig.WriteMemoryBytes"/> is 0. Thread-safe.
+    /// </summary>
     public long UnflushedBytes => Loops.Sum(static loop => loop.WriteMemory.UnflushedBytes);
 
-    /// <summary>The number of control turns so far, and the microseconds that their work took. Any thread.</summary>
+    /// <summary>The number of control turns so far, and the microseconds that their work took. Thread-safe.</summary>
     public (long Count, long Microseconds) ControlCost => (ControlTurns.Count, ControlTurns.Microseconds);
 
     internal MemberView View { get; private set; }
@@ -155,7 +165,7 @@ public sealed partial class NodeCore : IDisposable
 
     internal ulong Session { get; }
 
-    /// <summary>The block cache of all replicas. Any thread.</summary>
+    /// <summary>The block cache of all replicas. Thread-safe.</summary>
     public BlockCache Cache { get; }
 
     internal ControlTurns ControlTurns { get; }
@@ -187,7 +197,7 @@ public sealed partial class NodeCore : IDisposable
 
     internal bool IsStopping => View.IsStopping;
 
-    /// <summary>All replicas, including tombstones, ordered by shard. Any thread may list them.</summary>
+    /// <summary>All replicas, including tombstones, ordered by shard. Safe to enumerate from any thread.</summary>
     internal IEnumerable<Replica> Replicas => _replicas.Values;
 
     /// <summary>Counts the changes of <see cref="Replicas"/>.</summary>
@@ -201,21 +211,23 @@ public sealed partial class NodeCore : IDisposable
     /// <inheritdoc cref="LoopAssignment.Of"/>
     public ShardLoop? LoopOf(ShardId shard) => _assignment.Of(shard);
 
-    /// <summary>Finds the loops that must get a frame. Any thread.</summary>
-    /// <param name="from">The peer that sent it.</param>
+    /// <summary>Finds the loops that must receive a frame. Thread-safe.</summary>
+    /// <param name="from">The peer that sent the frame.</param>
     /// <param name="frame">The frame.</param>
     /// <param name="lastLivenessPeriod">
-    /// State that the caller keeps for each connection, initially -1: the last period in which the system loop got a
-    /// frame.
+    /// State that the caller keeps for each connection, initially -1. Time is divided into liveness periods of half a
+    /// heartbeat interval, and this is the number of the last period in which the system loop received a frame from the
+    /// connection.
     /// </param>
-    /// <returns>One bit for each index of a loop.</returns>
+    /// <returns>A bit mask with one bit for each loop index.</returns>
     public uint LoopsFor(NodeId from, ReadOnlyMemory<byte> frame, ref long lastLivenessPeriod)
     {
         const uint SystemLoopOnly = 1;
         if (Loops.Length == 1 || frame.Length < PeerFrame.HeaderBytes) { return SystemLoopOnly; }
         if (!View.Admits(from, PeerFrame.ReadDirectoryId(frame.Span))) { return SystemLoopOnly; }
 
-        // Every frame shows that the peer is alive, and the system loop gets at least two per heartbeat interval.
+        // Every frame shows that the peer is alive. The system loop tracks liveness, so it receives the first frame of
+        // each period, which is two frames per heartbeat interval.
         long period = Now / Math.Max(1, Config.Raft.HeartbeatTicks / 2);
         uint loops = period != lastLivenessPeriod || frame.Length == PeerFrame.HeaderBytes ? SystemLoopOnly : 0;
         lastLivenessPeriod = period;
@@ -239,7 +251,7 @@ public sealed partial class NodeCore : IDisposable
     }
 
     /// <summary>
-    /// Frees the buffers that the loops keep for the next request. The host calls it on an idle node.
+    /// Frees the buffers that the loops keep for the next request. The host calls this method when the node is idle.
     /// </summary>
     public void ReleaseBuffers()
     {
@@ -250,14 +262,16 @@ public sealed partial class NodeCore : IDisposable
     public void BeginStop()
     {
         Publish(View with { IsStopping = true });
-        foreach (ShardLoop loop in Loops) { loop.RunOnLoop(static () => { }); } // A dormant loop would notice late.
+        foreach (ShardLoop loop in Loops) { loop.RunOnLoop(static () => { }); } // Wakes any dormant loop.
     }
 
-    /// <summary>What a <see cref="RecoveryPlan"/> must know of this member. It needs a control turn.</summary>
+    /// <summary>
+    /// Returns the facts about this member that a <see cref="RecoveryPlan"/> needs. Must be called in a control turn.
+    /// </summary>
     public RecoveryReport GetRecoveryReport() =>
         RecoveryReport.Of(this, [.. _replicas.Values], [.. SystemLoop.Liveness.LivePeers.Keys]);
 
-    /// <summary>Carries out an order of a <see cref="RecoveryPlan"/>. It needs a control turn.</summary>
+    /// <summary>Executes an order of a <see cref="RecoveryPlan"/>. Must be called in a control turn.</summary>
     /// <returns>Null, or the reason why the order is refused.</returns>
     public string? Recover(RecoveryOrder order)
     {
@@ -272,11 +286,15 @@ public sealed partial class NodeCore : IDisposable
     public void YieldToSurvivors(NodeId by, ImmutableArray<NodeId> members) => Recovery.StopAsLost(by, members);
 
     /// <summary>
-    /// Records, for this run, the operator's confirmation that the standby region has not taken over.
+    /// Records the operator's confirmation that the standby region has not taken over. The confirmation lasts until the
+    /// node restarts.
     /// </summary>
     public void RuleOutTakeover() => TakeoverWait.RuleOutTakeover();
 
-    /// <summary>Completes all requests and closes the files. No loop may run. The host closes the log.</summary>
+    /// <summary>
+    /// Completes all pending requests and closes the replicas' files. No loop may be running. The host must close the
+    /// WAL.
+    /// </summary>
     public void Dispose()
     {
         ControlTurns.AreDataLoopsPaused = true;
@@ -286,7 +304,7 @@ public sealed partial class NodeCore : IDisposable
         _replicas = _replicas.Clear();
     }
 
-    /// <summary>Makes a view the current one. The data loops see it from their next turn on.</summary>
+    /// <summary>Replaces the current view. The data loops see the new view from their next turn on.</summary>
     internal void Publish(MemberView view)
     {
         View = view;
@@ -294,7 +312,8 @@ public sealed partial class NodeCore : IDisposable
     }
 
     /// <summary>
-    /// Publishes a changed map. This happens before replies are sent, so a client that created a keyspace finds it.
+    /// Publishes a changed map. The map is published before replies are sent, so a client that has created a keyspace
+    /// can use the keyspace immediately.
     /// </summary>
     internal void MapPublished(ShardMap map)
     {
@@ -344,7 +363,7 @@ public sealed partial class NodeCore : IDisposable
         _damageAtOpening.Clear();
     }
 
-    /// <summary>Notes that a replica has become the leader, or that its membership has changed.</summary>
+    /// <summary>Records that a replica has become the leader, or that its membership has changed.</summary>
     internal void MembersChanged(ShardId shard)
     {
         Peers.MembersChanged();

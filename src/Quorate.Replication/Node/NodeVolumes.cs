@@ -4,11 +4,13 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The node's state for volumes, the shards that store object data in files outside the log. The system loop replaces
-/// its immutable tables, so any thread can read them. See Volumes.md.
+/// The node's state for volumes, the shards that store object data in files outside the log. The state is kept in
+/// immutable dictionaries that only the system loop replaces, so any thread can read them. See Volumes.md.
 /// </summary>
 /// <param name="node">The node.</param>
-/// <param name="placement">Knows the other members; null if the node takes no part in placement.</param>
+/// <param name="placement">
+/// Supplies the other members' load reports; null if the node does not take part in placement.
+/// </param>
 internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : INodeVolumes
 {
     private ImmutableSortedDictionary<NodeId, MemberDisk> _disks = ImmutableSortedDictionary<NodeId, MemberDisk>.Empty;
@@ -53,14 +55,14 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
 
     public void KeepReplicasWhile(Func<ShardId, bool> hasUnrecordedFiles) => HasUnrecordedFiles = hasUnrecordedFiles;
 
-    /// <summary>Records the load report of a member, which may be this one.</summary>
+    /// <summary>Records the load report of a member, which may be this member.</summary>
     public void OnLoadReport(NodeId member, NodeLoad load)
     {
         _disks = _disks.SetItem(
             member, new(load.TotalBytes, load.FreeBytes, load.Pressure >= PlacementPlan.RefusalPressure));
         foreach (ReplicaLoad shardLoad in load.Shards)
         {
-            // A follower may lag, so its report counts only if there is no earlier one.
+            // A follower may lag, so its report counts only if no earlier report exists for the shard.
             if (shardLoad.Volume is { } size && (shardLoad.IsLeader || !_reportedSizes.ContainsKey(shardLoad.Shard)))
             {
                 _reportedSizes = _reportedSizes.SetItem(shardLoad.Shard, size);
@@ -72,8 +74,9 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
     }
 
     /// <summary>
-    /// True if a member was heard recently. The timeout is longer than Raft's, because a new leader has yet to hear its
-    /// followers, and a short restart must not end a move early.
+    /// True if this node has recently received a frame from the member. The timeout is longer than Raft's election
+    /// timeout, because a new leader has not heard from its followers yet, and because a short restart must not end a
+    /// move early.
     /// </summary>
     public bool IsAlive(NodeId member) => node.IsLive(member) || placement?.HasRecentContact(member) == true;
 
@@ -108,7 +111,8 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
             Command = HostCommand.AddVolume(new(keyspace.Shard, keyspace.Volumes.Length, isCoded, places)),
         });
 
-        // The command has no effect if the members have changed, or the cluster has the maximum of shards.
+        // The command has no effect if the members have changed, or if the cluster has reached the maximum number of
+        // shards.
         void OnCompleted(RequestOutcome outcome) =>
             completed(
                 OutcomeIfDecided(keyspace) ?? (outcome == RequestOutcome.Done ? RequestOutcome.TooBusy : outcome));

@@ -4,8 +4,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The member-level part of the peer protocol. It decides which peers' frames (batches of messages) are accepted, sends
-/// keepalives, and handles the messages (items) that belong to no replica. It runs on event loop 0.
+/// The member-level part of the peer protocol. This class decides which peers' frames (batches of messages) are
+/// accepted, sends keepalives, and handles the messages (items) that belong to no replica. The class runs on event loop
+/// 0.
 /// </summary>
 internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
 {
@@ -14,8 +15,8 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
 
     private PeerLiveness Liveness => node.SystemLoop.Liveness;
 
-    /// <summary>Decides whether a peer's frame is accepted, and notes that the peer is alive.</summary>
-    /// <exception cref="DiskException">The peer is new, and the disk failed to record it.</exception>
+    /// <summary>Decides whether a peer's frame is accepted, and records that the peer is alive.</summary>
+    /// <exception cref="DiskException">The peer is new, and writing its directory ID to disk failed.</exception>
     public bool Admit(NodeId from, ulong directory)
     {
         if (node.View.IsFenced(from))
@@ -34,7 +35,7 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
         }
         catch (DiskException e) when (e.Fault is DiskFault.Full or DiskFault.TooManyFiles)
         {
-            return false; // A peer that cannot be recorded is ignored until there is room again.
+            return false; // The peer is ignored until its directory ID can be written to disk.
         }
 
         Liveness.RecordFrame(from);
@@ -43,24 +44,24 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
         return true;
     }
 
-    /// <summary>The connection to a peer broke.</summary>
+    /// <summary>Records that the connection to a peer broke.</summary>
     public void Disconnected(NodeId peer)
     {
         Liveness.Remove(peer);
         PublishPeers();
     }
 
-    /// <summary>Notes that a replica may have members that this one has never met.</summary>
+    /// <summary>Records that a replica's group may now have voters that have never connected to this node.</summary>
     public void MembersChanged() => _mayHaveUnknownVoters = true;
 
-    /// <summary>Forgets the peers that have been silent for too long.</summary>
+    /// <summary>Expires the peers that have sent no frame for an election timeout.</summary>
     public void Expire()
     {
         Liveness.Expire();
         PublishPeers();
     }
 
-    /// <summary>Sends a keepalive, which is a frame with only a header, to each peer that needs one.</summary>
+    /// <summary>Sends a keepalive, which is a frame with only a header, to each peer that needs a keepalive.</summary>
     public void SendKeepalives()
     {
         foreach (ShardLoop loop in node.Loops)
@@ -68,14 +69,16 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
             foreach (NodeId peer in loop.Sleep.KeepalivePeers) { node.FrameTo(peer); }
         }
 
-        // The leaders that must contact a joining member may sleep until they get a frame from it.
+        // A node without replicas is joining. The leaders that must contact this node may be asleep until they receive
+        // a frame from it.
         if (node.Replicas.Any()) { return; }
         foreach (NodeId peer in Liveness.ConnectedPeers) { node.FrameTo(peer); }
     }
 
     /// <summary>
-    /// Exchanges greetings with the voters that have never connected, so that both record the other's data directory.
-    /// Followers do not contact each other until an election, when it is too late to detect a lost disk.
+    /// Exchanges greetings with the voters that have never connected, so that each side records the other side's data
+    /// directory ID. Followers would otherwise first contact each other in an election, and could then not detect that
+    /// one of them has lost its disk.
     /// </summary>
     public void GreetUnknownVoters()
     {
@@ -83,7 +86,7 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
     }
 
     /// <summary>
-    /// Notifies a member that a forced recovery declared it lost. This is the only frame that such a member is sent.
+    /// Notifies a member that a forced recovery declared it lost. No other frame is ever sent to such a member.
     /// </summary>
     public void SendDeclaredLost(NodeId to, ImmutableArray<NodeId> members)
     {
@@ -94,7 +97,7 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
     }
 
     /// <summary>
-    /// Handles an item that is addressed to the member instead of a replica. Returns false if it is malformed.
+    /// Handles an item that is addressed to the member instead of a replica. Returns false if the item is malformed.
     /// </summary>
     public bool Receive(NodeId from, PeerItem item, ReadOnlySpan<byte> body)
     {
@@ -181,8 +184,8 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
         foreach (NodeId voter in unknownVoters) { PeerFrame.AddGreeting(node.FrameTo(voter), wantsAnswer: true); }
     }
 
-    // The peer has lost its votes and its log with its data directory, so its frames are ignored. It is notified, so
-    // that its operator finds out.
+    // The peer has lost its votes and its log with its data directory, so its frames are ignored. The peer is notified,
+    // so that its operator learns of the problem.
     private void RejectChangedDirectory(NodeId from, ulong directory)
     {
         Probes.DirectoryMismatch.Hit();

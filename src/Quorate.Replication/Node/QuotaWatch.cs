@@ -4,8 +4,9 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Collects the sizes that members report, for each loop's <see cref="QuotaGate"/>. Once a second it reports the
-/// keyspaces that have reached their quota, and frees the space of their deleted data. See Keyspaces.md.
+/// Collects the sizes that members report, for each loop's <see cref="QuotaGate"/>. Once a second, this class logs the
+/// keyspaces that have newly reached their quota, and reclaims the space of deleted data in keyspaces with a quota. See
+/// Keyspaces.md.
 /// </summary>
 internal sealed class QuotaWatch(NodeCore node)
 {
@@ -14,7 +15,7 @@ internal sealed class QuotaWatch(NodeCore node)
     private const int ReclaimBytesPerMillisecond = 8 * 1024; // Bounds the average cost of rewriting a full keyspace.
 
     // For each shard: the earliest tick of the next space reclamation, and the applied index and change count at the
-    // last one.
+    // last reclamation.
     private readonly Dictionary<ShardId, (long NextTick, LogIndex Applied, ulong? Changes)> _reclaims = [];
     private readonly ImmutableSortedDictionary<ShardId, long>.Builder _reportedSizes =
         ImmutableSortedDictionary.CreateBuilder<ShardId, long>();
@@ -22,13 +23,13 @@ internal sealed class QuotaWatch(NodeCore node)
     private KeyspaceList _lastKeyspaces = KeyspaceList.Empty;
     private Keyspace[] _keyspacesWithQuota = [];
 
-    /// <summary>The names of the keyspaces that had reached their quota at the last measurement. Any thread.</summary>
+    /// <summary>The names of the keyspaces that had reached their quota at the last measurement. Thread-safe.</summary>
     public ImmutableArray<string> OverQuota { get; private set; } = [];
 
     private QuotaGate Gate => node.SystemLoop.Quota;
 
     /// <summary>
-    /// Records a load report. A follower may lag, so its size counts only if there is no earlier one.
+    /// Records a load report. A follower may lag, so its size counts only if no earlier report exists for the shard.
     /// </summary>
     public void OnLoadReport(NodeLoad load)
     {
@@ -90,7 +91,8 @@ internal sealed class QuotaWatch(NodeCore node)
                 .Select(node.Find).OfType<Replica>(),
         ];
 
-        // The files of a sleeping replica can shrink without the replica being visited.
+        // The files of a sleeping replica can shrink without the event loop processing that replica, so measure each
+        // replica again.
         foreach (Replica replica in replicas) { replica.MeasureSize(); }
         bool isReached = Gate.TotalOf(keyspace) >= keyspace.QuotaBytes;
         long share = keyspace.QuotaBytes / keyspace.Shards.Count();
@@ -98,12 +100,14 @@ internal sealed class QuotaWatch(NodeCore node)
         return isReached;
     }
 
-    // Overwritten and deleted data counts until the files are rewritten, and no further write may come to cause that.
+    // Overwritten and deleted data counts toward the quota until the files are compacted. A full keyspace accepts no
+    // further writes that would trigger a compaction, so the compaction is started here.
     private void ReclaimIfDue(Replica replica, bool isReached, long share)
     {
         (long next, LogIndex applied, ulong? changes) = _reclaims.GetValueOrDefault(replica.Shard);
 
-        // Entries that only carry the time leave no garbage, but their records in the memtable may reach the quota.
+        // Entries that only advance the clock create no garbage, but their records in the memtable may still fill the
+        // quota. Forget the change count, so that the next time the quota is reached triggers a reclamation.
         if (!isReached && changes is not null) { _reclaims[replica.Shard] = (next, applied, null); }
 
         // A memtable keeps every overwritten value, and may be larger than a small quota.

@@ -6,7 +6,7 @@ namespace Quorate.Replication;
 /// <summary>
 /// Decides when a starting member is ready: it has caught up, it knows the cluster's feature level, and each configured
 /// keyspace serves reads. Every wait after catching up has a timeout, so that an unavailable keyspace or member never
-/// keeps it from serving etcd clients. See Readiness.md.
+/// prevents the member from serving etcd clients. See Readiness.md.
 /// </summary>
 /// <param name="isJoining">True if the member promotes itself after it has joined as a learner.</param>
 /// <param name="keyspaces">One entry for each port of a keyspace.</param>
@@ -15,10 +15,15 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
     /// <summary>The reason that health checks report for a member that has just started.</summary>
     public const string CatchingUp = "starting: catching up with the cluster";
 
-    /// <summary>The total time for which a member that has caught up waits for all other steps.</summary>
+    /// <summary>
+    /// The total time for which a member waits for all remaining steps, measured from when the member has caught up.
+    /// </summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long it waits for members that are down. This covers members that were started together.</summary>
+    /// <summary>
+    /// The shorter time limit for a step that needs a member that is down. The limit is long enough for members that
+    /// were started together.
+    /// </summary>
     public static readonly TimeSpan LimitForAbsent = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
@@ -33,10 +38,12 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
     /// <summary>The current step, for which the caller must gather the next facts.</summary>
     public ReadinessStep Step { get; private set; }
 
-    /// <summary>The position of the configured keyspace that the step is about, if it is about one.</summary>
+    /// <summary>
+    /// The index of the configured keyspace that the current step concerns; -1 before the first keyspace step.
+    /// </summary>
     public int Keyspace { get; private set; } = -1;
 
-    /// <summary>The shard that <see cref="ReadinessStep.Shard"/> is about.</summary>
+    /// <summary>The shard that the step <see cref="ReadinessStep.Shard"/> concerns.</summary>
     public ShardId Shard { get; private set; }
 
     private string Subject => Step switch
@@ -76,7 +83,8 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
         || (!facts.MemberLevels.IsEmpty && !facts.MemberLevels.Contains(null)
             && facts.Level >= facts.MemberLevels.Min());
 
-    // The map learns of a change of voters only from the shard's leader, so the member's own replica may know better.
+    // The placement map learns of a change of voters only from the shard's leader, so the membership in this member's
+    // own replica may be more recent. Both sources are therefore checked.
     private static bool LacksQuorum(ReadinessFacts facts) =>
         (facts.HostingMembers > 0 && 2 * facts.ReachableHostingMembers <= facts.HostingMembers)
         || (!facts.IsShardRemote && facts.Voters > 0 && 2 * facts.ReachableVoters <= facts.Voters);
@@ -85,14 +93,15 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
     {
         ReadinessStep.Promotion => !facts.IsLearner || facts.IsStandby,
         ReadinessStep.Levels => KnowsLevel(facts),
-        ReadinessStep.Shard when facts.Keyspaces.Find(Shard) is null => true, // It was deleted meanwhile.
+        ReadinessStep.Shard when facts.Keyspaces.Find(Shard) is null => true, // The shard was deleted.
         ReadinessStep.Shard when facts.IsShardRemote => !LacksQuorum(facts),
         _ => facts.IsConfirmed,
     };
 
     private bool NeedsAbsentMember(ReadinessFacts facts) => Step switch
     {
-        // The first poll may have begun before the members' addresses were on record.
+        // The first poll may have begun before the members' addresses were recorded, so only a later poll shows that a
+        // member is down.
         ReadinessStep.Levels =>
             facts.IsAnyPeerDown || (facts.LevelPolls > _pollsBefore + 1 && facts.MemberLevels.Contains(null)),
         ReadinessStep.Shard => LacksQuorum(facts),
@@ -101,7 +110,7 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
 
     private ReadinessStep NextStep(ReadinessFacts facts, bool isDone) => Step switch
     {
-        // No keyspace can be created until there is room.
+        // No keyspace can be created until the disk has free space, so the remaining steps are skipped.
         ReadinessStep.CatchUp when facts.IsDiskNearlyFull => ReadinessStep.Ready,
         ReadinessStep.CatchUp when isJoining => ReadinessStep.Promotion,
         ReadinessStep.CatchUp or ReadinessStep.Promotion =>
@@ -122,7 +131,7 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
         return NextKeyspace(facts);
     }
 
-    // A keyspace that an operator has deleted, or has yet to create, has no shards to wait for.
+    // A keyspace that an operator has deleted, or has not created yet, has no shards to wait for.
     private ReadinessStep FirstShard(ReadinessFacts facts)
     {
         _shards.Clear();

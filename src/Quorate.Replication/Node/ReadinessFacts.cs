@@ -3,34 +3,39 @@ using Quorate.Core;
 
 namespace Quorate.Replication;
 
-/// <summary>What a starting member waits for, in this order. The last two repeat for each keyspace.</summary>
+/// <summary>
+/// The steps that a starting member waits for, in this order. <see cref="Creation"/> repeats for each keyspace, and
+/// <see cref="Shard"/> for each shard of each keyspace.
+/// </summary>
 public enum ReadinessStep
 {
     /// <summary>The member catches up and publishes its name and addresses.</summary>
     CatchUp,
 
-    /// <summary>A member that has joined gets its vote.</summary>
+    /// <summary>A member that has joined as a learner is promoted to a full member.</summary>
     Promotion,
 
-    /// <summary>The member learns the feature levels of the others.</summary>
+    /// <summary>The member learns the feature levels of the other members.</summary>
     Levels,
 
-    /// <summary>The cluster begins its placement map.</summary>
+    /// <summary>The cluster creates its placement map.</summary>
     PlacementMap,
 
     /// <summary>The members create a keyspace that their configuration names.</summary>
     Creation,
 
-    /// <summary>One shard of a keyspace answers.</summary>
+    /// <summary>One shard of a keyspace answers a read.</summary>
     Shard,
 
-    /// <summary>The member waits for nothing more.</summary>
+    /// <summary>All steps are complete, and the member is ready.</summary>
     Ready,
 }
 
 /// <summary>A keyspace that has a port on the member.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="CreatedAtLevel">The feature level at which members create it; null if an operator does.</param>
+/// <param name="Name">The keyspace's name.</param>
+/// <param name="CreatedAtLevel">
+/// The feature level at which the members create the keyspace automatically; null if an operator creates the keyspace.
+/// </param>
 public sealed record ConfiguredKeyspace(string Name, int? CreatedAtLevel);
 
 /// <summary>What a starting member knows at one moment.</summary>
@@ -40,9 +45,9 @@ public sealed record ReadinessFacts
     public TimeSpan Now { get; init; }
 
     /// <summary>
-    /// True if the read that <see cref="Readiness.Step"/> needs has succeeded: the member has caught up and is
-    /// published, the placement map exists, the keyspace is no longer missing, or the shard answers a linearizable read
-    /// and advertises the member's address.
+    /// True if the read that <see cref="Readiness.Step"/> needs has succeeded: the member has caught up and has
+    /// published its name and addresses, the placement map exists, the keyspace is no longer missing, or the shard
+    /// answers a linearizable read and advertises the member's address.
     /// </summary>
     public bool IsConfirmed { get; init; }
 
@@ -52,16 +57,16 @@ public sealed record ReadinessFacts
     /// <summary>True if the member has no vote in the cluster.</summary>
     public bool IsLearner { get; init; }
 
-    /// <summary>True if it is a standby member, which stays a learner.</summary>
+    /// <summary>True if the member is a standby member, which stays a learner.</summary>
     public bool IsStandby { get; init; }
 
-    /// <summary>The feature level that all members have, as far as this one knows.</summary>
+    /// <summary>The feature level that all members support, according to this member.</summary>
     public int Level { get; init; }
 
-    /// <summary>The level of each other member in the last poll; null for one that did not answer.</summary>
+    /// <summary>The level of each other member in the last poll; null for a member that did not answer.</summary>
     public ImmutableArray<int?> MemberLevels { get; init; } = [];
 
-    /// <summary>How many polls of the levels have ended.</summary>
+    /// <summary>The number of completed polls of the members' feature levels.</summary>
     public int LevelPolls { get; init; }
 
     /// <summary>True if the link to any peer is down.</summary>
@@ -71,30 +76,32 @@ public sealed record ReadinessFacts
     public KeyspaceList Keyspaces { get; init; } = KeyspaceList.Empty;
 
     /// <summary>
-    /// True if other members hold <see cref="Readiness.Shard"/>, and this one is not assigned a replica.
+    /// True if other members hold <see cref="Readiness.Shard"/>, and this member is not assigned a replica.
     /// </summary>
     public bool IsShardRemote { get; init; }
 
-    /// <summary>How many members hold that shard.</summary>
+    /// <summary>The number of members that host that shard.</summary>
     public int HostingMembers { get; init; }
 
-    /// <summary>How many of them are this member or connected to it.</summary>
+    /// <summary>The number of hosting members that are reachable, including this member.</summary>
     public int ReachableHostingMembers { get; init; }
 
-    /// <summary>The number of the shard's voters according to this member's replica; 0 if it has none.</summary>
+    /// <summary>
+    /// The number of the shard's voters according to this member's replica; 0 if this member has no replica.
+    /// </summary>
     public int Voters { get; init; }
 
-    /// <summary>How many of them are the member itself or connected to it.</summary>
+    /// <summary>The number of those voters that are reachable, including this member.</summary>
     public int ReachableVoters { get; init; }
 }
 
 /// <summary>Why a member has stopped waiting for something.</summary>
 public enum ReadinessCause
 {
-    /// <summary>A member that is needed for it is down.</summary>
+    /// <summary>A member that the step needs is down.</summary>
     MemberDown,
 
-    /// <summary>It has not happened within the limit.</summary>
+    /// <summary>The step has not completed within the time limit.</summary>
     TimedOut,
 
     /// <summary>The keyspace cannot be created until all members support its kind.</summary>
@@ -109,8 +116,10 @@ public enum ReadinessCause
 public sealed record ReadinessWarning(string Missing, ReadinessCause Cause);
 
 /// <summary>What a member does next.</summary>
-/// <param name="NotReadyReason">What its health checks report; null if it is ready.</param>
-/// <param name="Pause">How long it pauses before it gathers facts again.</param>
-/// <param name="Warnings">The waits that this decision has abandoned.</param>
+/// <param name="NotReadyReason">The reason that the member's health checks report; null if the member is ready.</param>
+/// <param name="Pause">How long the member pauses before it gathers facts again.</param>
+/// <param name="Warnings">
+/// One warning for each step that this decision has skipped because the step could not complete.
+/// </param>
 public sealed record ReadinessVerdict(
     string? NotReadyReason, TimeSpan Pause, ImmutableArray<ReadinessWarning> Warnings);

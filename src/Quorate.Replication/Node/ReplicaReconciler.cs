@@ -4,14 +4,14 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Makes this node's replicas match the <see cref="ShardMap"/>. It creates new replicas, and deletes those that have
-/// left or whose keyspace is deleted. Keyspaces.md and Placements.md list the steps, and explain why a crash between
-/// any two of them is safe.
+/// Makes this node's replicas match the <see cref="ShardMap"/>. This class creates new replicas, and deletes the
+/// replicas that have been removed or whose keyspace is deleted. Keyspaces.md and Placements.md list the steps, and
+/// explain why a crash between any two steps is safe.
 /// </summary>
 /// <remarks>
-/// Jobs create and delete the files, a few shards at a time, so that many changes do not block the loop. The cluster
-/// group is the Raft group that stores the map. A standby member holds non-voting replicas in another region, which can
-/// take over from the primary region. A split creates a child shard from the files of its parent.
+/// Background jobs create and delete the files, a few shards at a time, so that many changes do not block the loop. The
+/// cluster group is the Raft group that stores the map. A standby member holds non-voting replicas in another region,
+/// which can take over from the primary region. A split creates a child shard from the files of its parent.
 /// </remarks>
 internal sealed class ReplicaReconciler(NodeCore node)
 {
@@ -19,14 +19,16 @@ internal sealed class ReplicaReconciler(NodeCore node)
 
     private readonly SortedDictionary<ShardId, ReplicaId> _toCreate = [];
 
-    // Discarded replicas, each with the shard that stores the map, and the index at which the map dropped the replica.
+    // The discarded replicas whose files await deletion. Each value is the shard that stores the map, and the log index
+    // at which the map dropped the replica.
     private readonly SortedDictionary<ShardId, (ShardId Keeper, LogIndex At)> _toDelete = [];
     private readonly SortedSet<ShardId> _toCompare = [];
-    private readonly SortedSet<ShardId> _inProgress = []; // A job is changing their files, or is about to.
+    private readonly SortedSet<ShardId> _inProgress = []; // The shards with a running or imminent file job.
 
     // Split children that a standby takeover creates from their parents' files.
     private readonly SortedSet<ShardId> _rebuilt = [];
-    private readonly List<Replica> _receiving = []; // Discarded, but a job would create the directory again.
+    // Discarded replicas that still have a job that receives a snapshot. Such a job would recreate a deleted directory.
+    private readonly List<Replica> _receiving = [];
     private Keyspace? _cluster; // Describes the cluster group like a keyspace.
     private ShardMap? _lastMap;
     private long _retryTick;
@@ -34,15 +36,17 @@ internal sealed class ReplicaReconciler(NodeCore node)
     /// <summary>True if the map or a replica has changed since the last comparison.</summary>
     public bool HasPendingChanges => _toCompare.Count > 0 || !ReferenceEquals(_lastMap, node.Map);
 
-    /// <summary>True while files are being created, or are yet to be deleted.</summary>
+    /// <summary>
+    /// True while a replica awaits comparison with the map, a file job is running, or files await deletion.
+    /// </summary>
     public bool IsBusy => _toCompare.Count + _toDelete.Count + _inProgress.Count > 0;
 
     private bool IsRemovedStandby => node.View.Standby is StandbyState.CatchingUp or StandbyState.Consistent
         && node.Peek(ShardId.Cluster) is { IsTombstoned: true };
 
     /// <summary>
-    /// Compares the replicas with the map, and starts the necessary jobs. It needs a control turn (all data loops
-    /// paused).
+    /// Compares the replicas with the map, and starts the necessary jobs. Must be called in a control turn, in which
+    /// all data loops are paused.
     /// </summary>
     public void Reconcile()
     {
@@ -64,7 +68,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
     /// <summary>Schedules another comparison of a shard, even if the map has not changed.</summary>
     public void ScheduleComparison(ShardId shard) => _toCompare.Add(shard);
 
-    /// <summary>Creates this node's replica as an initial voter of the cluster group, unless it exists.</summary>
+    /// <summary>
+    /// Creates this node's replica as an initial voter of the cluster group, unless the replica exists.
+    /// </summary>
     public void CreateInitialClusterVoter(ImmutableArray<ReplicaLocation> voters, ReplicaId self)
     {
         _cluster ??= new("", ShardId.Cluster, node.Config.ClusterMachine, voters, QuotaBytes: 0);
@@ -72,16 +78,17 @@ internal sealed class ReplicaReconciler(NodeCore node)
     }
 
     /// <summary>
-    /// Creates a missing replica to which a peer has sent a message, because it was added after the keyspace was
-    /// created. It does nothing for an unknown or deleted keyspace; the peer repeats its message. It also does nothing
-    /// if the map places the shard, because the message may be for a replica that has left.
+    /// Creates a missing replica to which a peer has sent a message. Such a replica was added to its group after the
+    /// keyspace was created. The call does nothing for an unknown or deleted keyspace, and the peer then resends its
+    /// message. The call also does nothing if the map controls the shard's placement, because the message may be for a
+    /// replica that has been removed.
     /// </summary>
     public void OnMessageForMissingReplica(ShardId shard, ReplicaId self)
     {
         if (shard == ShardId.Cluster)
         {
-            // A member of the first shard finds the initial voters in that shard's log, perhaps in this very turn. A
-            // node that joins later starts with an empty membership, and learns it from the leader.
+            // A member of the first shard finds the initial voters in that shard's log, possibly in the current turn. A
+            // node that joins later starts with an empty membership, and learns the membership from the leader.
             if (node.Config.ClusterMachine == 0 || MayBeInitialClusterVoter(node.Find(ShardId.First))) { return; }
             _cluster ??= new("", ShardId.Cluster, node.Config.ClusterMachine, [], QuotaBytes: 0);
         }
@@ -91,7 +98,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
     }
 
     /// <summary>
-    /// True if this standby member has no data for the child of a split, but an ancestor shard here still has its rows.
+    /// True if this standby member has no data for the child of a split, but a replica of an ancestor shard on this
+    /// node still has the child's rows.
     /// </summary>
     public bool CanRebuild(ShardId shard) =>
         node.Keyspaces.Find(shard)?.SplitThatCreated(shard) is { Voters.IsEmpty: false } split
@@ -101,9 +109,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
             || CanRebuild(split.Parent));
 
     /// <summary>
-    /// In a takeover by the standby region, recreates a missing or empty child replica from its parent's files. It does
-    /// nothing until the parent has applied the split. An empty learner has not voted or acknowledged anything, so it
-    /// keeps its id. It needs a control turn.
+    /// In a takeover by the standby region, recreates a missing or empty child replica from its parent's files. Does
+    /// nothing until the parent has applied the split. An empty learner has not voted or acknowledged anything, so the
+    /// recreated replica keeps the same ID. Must be called in a control turn.
     /// </summary>
     public void Rebuild(ShardId shard)
     {
@@ -128,7 +136,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
         StartPendingJobs();
     });
 
-    // A replica of the first shard that knows no members has joined later, and is not an initial voter.
+    // A replica of the first shard that has an empty membership joined after the initial voters were chosen, so it is
+    // not an initial voter.
     private bool MayBeInitialClusterVoter(Replica? first) =>
         (first is { ClusterRecords.State: ClusterRecordsState.Kept } && first.Membership.All.Any())
         || first?.ClusterRecords.ClusterGroupVoters.Any(voter => voter.Node == node.Config.Node) == true;
@@ -143,7 +152,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
         if (node.FindAny(shard) is { } local && node.Map.MayDiscard(node.Config.Node, shard, local.Id, local.IsTombstoned)) { Discard(local); }
         if (IsRemovedStandby)
         {
-            // No quorum needs its replicas, so it does not wait until each shard has told it of the removal.
+            // This standby member has been removed from the cluster. No quorum needs its replicas, so the member
+            // discards them without waiting until each shard has replicated the removal.
             Replica? removed = node.Map.ControlsPlacementOf(shard) ? node.FindAny(shard) : null;
             if (removed is { IsVoter: false, Volume: null or { IsRedundant: true } }) { Discard(removed); }
             return;
@@ -155,7 +165,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
         }
     }
 
-    // A replica is not created while its predecessor's files exist. The shard is compared again after their deletion.
+    // A replica is not created while the files of the shard's previous replica exist. The shard is compared with the
+    // map again after those files are deleted.
     private void ScheduleCreation(ShardId shard, ReplicaId self)
     {
         if (!node.HasReplica(shard) && !_inProgress.Contains(shard) && !_toDelete.ContainsKey(shard)
@@ -165,15 +176,17 @@ internal sealed class ReplicaReconciler(NodeCore node)
         }
     }
 
-    // An initial voter of a split's new shard starts from the parent's files, so it waits until those have the split.
+    // An initial voter of a split's new shard starts from the parent's files, so the voter waits until the parent has
+    // applied and flushed the split.
     private bool HasInitialState(ShardId shard, ReplicaId self) =>
         SplitFor(shard, self) is not { } split || node.Find(split.Parent)?.Splits.HasFlushedRowsOf(shard) == true;
 
-    // Once the new shard has a leader, a node that has lost the parent starts empty, like one that joins later.
+    // Returns the split whose parent supplies the replica's initial files, or null. Once the new shard has a leader, a
+    // node that no longer has the parent starts with an empty replica, like a node that joins later.
     private GroupSplit? SplitFor(ShardId shard, ReplicaId self) => StandbySplitFor(shard) ?? VoterSplitFor(shard, self);
 
-    // A standby member also starts the child from the parent's files. If it waited for a snapshot, it would lack these
-    // slots meanwhile.
+    // A standby member also starts the child from the parent's files. If the member waited for a snapshot instead, it
+    // would have no copy of the child's hash slots meanwhile.
     private GroupSplit? StandbySplitFor(ShardId shard) =>
         node.View.Standby != StandbyState.None
             && KeyspaceOf(shard)?.SplitThatCreated(shard) is { Voters.IsEmpty: false } split
@@ -202,8 +215,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
         if (node.IsStopping || node.Now < _retryTick) { return; }
         if (_toDelete.Count > 0) { DeleteDiscarded(); }
 
-        // A map that is being rebuilt may be older than the one that this node had, and could bring back a replica that
-        // has left.
+        // A map replica that is being rebuilt may be older than the map that this node had before, and could recreate a
+        // replica that has been removed.
         if (node.FindAny(node.Map.MapShard) is { IsRepaired: false }) { return; }
         while (_toCreate.Count > 0 && _inProgress.Count < MaxJobs)
         {
@@ -213,7 +226,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
             if (KeyspaceOf(shard) is { } keyspace && IsWanted(shard, self)) { Create(shard, keyspace, self); }
             else
             {
-                // The replica is no longer wanted. Any files that a full disk has left of it hold no votes or entries.
+                // The replica is no longer wanted. A creation that failed on a full disk may have left files, but those
+                // files hold no votes or entries.
                 RunFileJob(shard, "delete", () => ReplicaStore.DeleteShard(node.Files, shard), succeeded =>
                 {
                     if (!succeeded) { _toCreate.TryAdd(shard, self); }
@@ -257,7 +271,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
             "create",
             () =>
             {
-                // An attempt to start from the parent's files may have left some of them.
+                // An earlier attempt to start from the parent's files may have left partial files.
                 if (keyspace.SplitThatCreated(shard) is not null) { ReplicaStore.DeleteShard(node.Files, shard); }
                 ReplicaStore.Create(node.Files, descriptor, self);
                 created = new Replica(loop, descriptor, self, recovered: null, incarnation: 0, random, used);
@@ -279,7 +293,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
             });
     }
 
-    // The descriptor is written last. Without it, the files are ignored, and are created again from the parent's files.
+    // The descriptor is written last. Without a descriptor, the child's files are ignored, and are created again from
+    // the parent's files.
     private void CreateFromParent(GroupSplit split, ShardDescriptor descriptor, ReplicaId self, Prng random)
     {
         // The parent notifies this class once the child's rows are flushed.
@@ -312,7 +327,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
                     if (succeeded) { _retryTick = node.Now + node.Config.Raft.ElectionTicks; }
                     if (sourceFailure is not CorruptFileException) { return; }
                     Probes.SplitSourceDamaged.Hit();
-                    node.Find(split.Parent)?.Loop.Scrubber.ScrubNow(split.Parent); // It finds the damage.
+                    node.Find(split.Parent)?.Loop.Scrubber.ScrubNow(split.Parent); // The scrub locates the damage.
                     return;
                 }
 
@@ -327,8 +342,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
             });
     }
 
-    // Removes the replica from the node. Its files stay until the map that drops it is flushed. Otherwise the node
-    // might create it again after a restart, without the votes and acknowledgements of the old replica.
+    // Removes the replica from the node. Its files stay until the map that drops the replica is flushed. Otherwise the
+    // node might create the replica again after a restart, without the votes and acknowledgements of the old replica.
     private void Discard(Replica replica)
     {
         ShardId shard = replica.Shard;
@@ -338,7 +353,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
         _toDelete[shard] = (node.Map.MapShard, node.Map.AsOf);
         if (!isDeleted) { replica.Loop.SaveUsedNumbers(replica); }
 
-        // The new shard can no longer wait for this parent.
+        // The child of the active split can no longer be created from this parent, so compare the child with the map
+        // again.
         if (KeyspaceOf(shard)?.ActiveSplit is { } split && split.Parent == shard)
         {
             ScheduleComparison(split.Child.Shard);
@@ -349,7 +365,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
             $"replica={replica.Id} files=\"deleted once the placement map is on disk\"");
     }
 
-    // Deletes the replicas that the flushed map has dropped, and requests a flush of the map for the others.
+    // Deletes the replicas that the flushed map has dropped, and requests a flush of the map for the remaining
+    // discarded replicas.
     private void DeleteDiscarded()
     {
         _receiving.RemoveAll(static replica => replica.ReceivingJobs == 0);
@@ -361,7 +378,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
             _toDelete.Remove(shard);
             _inProgress.Add(shard);
 
-            // The record goes through the shard's own WAL lane, so it follows all records of the replica that has left.
+            // The WAL record that drops the shard goes through the shard's own WAL lane, so that record follows all
+            // records of the removed replica.
             ShardLoop loop = node.LoopOf(shard) ?? node.SystemLoop;
             LogBatch batch = loop.LogOf(shard).OpenBatch;
             Invariant.Holds(!node.HasReplica(shard), $"the WAL would drop the records of {shard}, which is in use");

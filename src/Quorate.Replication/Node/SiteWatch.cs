@@ -5,14 +5,16 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Maintains this node's sites. A site is a shard with a full copy of its keyspace's data, which keeps serving without
-/// the other sites. This class persists the commit indexes that the node needs to restart alone, and reports sites that
-/// have caught up. It replaces a site whose only replica is damaged, or whose members were removed. See Sites.md.
+/// the other sites. This class persists the commit indexes that the node needs in order to restart without reaching its
+/// peers, and reports sites that have caught up. This class also replaces a site whose only replica is damaged, or
+/// whose members were removed. See Sites.md.
 /// </summary>
 /// <param name="node">The node.</param>
-/// <param name="placement">Knows which members are live; null if the node takes no part in placement.</param>
+/// <param name="placement">Reports which members are live; null if the node does not take part in placement.</param>
 internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
 {
-    // For this number of election timeouts, the other sites can fetch what is still readable in a damaged one.
+    // A damaged site is replaced only after this number of election timeouts. Meanwhile, the other sites can fetch the
+    // data that is still readable in the damaged site.
     private const int GraceElectionTimeouts = 10;
 
     private readonly SortedDictionary<ShardId, long> _replaceAt = [];
@@ -21,7 +23,7 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
     private Keyspace[] _keyspacesWithSites = [];
     private long _replicaChanges;
 
-    /// <summary>Checks the sites if that is due.</summary>
+    /// <summary>Checks the sites if a check is due.</summary>
     public void Tick()
     {
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping) { return; }
@@ -37,8 +39,8 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
             }
         }
 
-        // The check pauses all other event loops, so with several loops and no changes it runs only once per election
-        // timeout.
+        // The check pauses all other event loops, so if there are several loops and nothing has changed, the check runs
+        // only once per election timeout.
         bool isDue = hasChanged || node.ControlTurns.AreDataLoopsPaused
             || node.Now % node.Config.Raft.ElectionTicks < node.Config.Raft.HeartbeatTicks;
         if (_keyspacesWithSites.Length > 0 && isDue) { node.RunInControlTurn(CheckAll); }
@@ -61,7 +63,7 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
 
     private void Rebuild(Keyspace keyspace)
     {
-        // The report costs time in proportion to the number of shards.
+        // Building the placement report takes time in proportion to the number of shards, so a cheap check comes first.
         bool mayBeDue = keyspace.Sites.Any(site => !_pendingChanges.Contains(site.Shard)
             && node.Map.NodesHosting(site.Shard).All(
             holder => !IsMember(holder) || node.Map.Placements?.TraitsOf(holder).Mode == MemberMode.Leaving));
@@ -101,7 +103,8 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
         else if (node.Now >= _replaceAt[site.Shard]) { ProposeChange(new(site.Shard, IsCaughtUp: false)); }
     }
 
-    // A replica that could not be opened has lost its membership too, so the map must say that it was the only voter.
+    // True if the replica is damaged and is its site's only voter. A replica that could not be opened has lost its
+    // membership too, so the placement map decides whether that replica was the only voter.
     private bool IsBeyondRepair(Replica replica)
     {
         if (!replica.IsBlank)

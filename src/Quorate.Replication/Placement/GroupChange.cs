@@ -5,28 +5,33 @@ using Quorate.Raft;
 namespace Quorate.Replication;
 
 /// <summary>
-/// The next membership change that moves a group towards its desired replicas in the placement map. It is stateless, so
-/// any leader can continue.
+/// The next membership change that moves a group towards its desired replicas in the placement map. The computation is
+/// stateless, so a new leader can continue where the previous leader stopped.
 /// </summary>
 /// <param name="Steps">The steps, which form one change.</param>
 /// <param name="Places">The nodes of the new replicas.</param>
 internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaId Replica)> Steps, ImmutableArray<ReplicaLocation> Places)
 {
     /// <summary>
-    /// Computes the next change. New replicas join as learners. One joint change then promotes those that are in sync
-    /// and demotes those that leave, so that the group keeps its number of voters, or reaches the desired one. Only
-    /// learners are removed, so no quorum needs a removed replica, and its node may delete it.
+    /// Computes the next change. New replicas join as learners. One joint change then promotes the learners that are in
+    /// sync and demotes the voters that must leave, so that the group keeps its number of voters or reaches the desired
+    /// number. Only learners are removed, so no quorum needs a removed replica, and the replica's node may delete its
+    /// files.
     /// </summary>
     /// <param name="current">The current membership.</param>
     /// <param name="desired">The desired replicas from the map.</param>
     /// <param name="isInSync">True for a replica that holds enough of the log to vote.</param>
     /// <param name="isLost">
-    /// True for a replica that must not be waited for: its node has left the cluster, or must delete it before it can
-    /// host its successor.
+    /// True for a replica that must not be waited for: the replica's node has left the cluster, or the node must delete
+    /// this replica before it can host the replacement replica.
     /// </param>
-    /// <param name="isStable">True if a quorum of the new voters has the last change on disk as committed.</param>
-    /// <param name="canRemove">False for a learner whose files the group still needs. Default: it needs none.</param>
-    /// <returns>Null if no change is needed, or none is possible now.</returns>
+    /// <param name="isStable">
+    /// True if a quorum of the new voters has durably recorded that the last change is committed.
+    /// </param>
+    /// <param name="canRemove">
+    /// False for a learner whose files the group still needs. Default: every learner may be removed.
+    /// </param>
+    /// <returns>Null if no change is needed, or no change is possible now.</returns>
     public static GroupChange? Next(
         Membership current, ImmutableArray<Placement> desired, Func<ReplicaId, bool> isInSync,
         Func<ReplicaId, bool> isLost,
@@ -44,7 +49,7 @@ internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaI
         ReplicaId[] promoted = [.. current.Learners.Where(id => voters.Contains(id) && isInSync(id))];
 
         // Voters are demoted only if a desired voter exists, or is promoted now. A node may have to delete an old
-        // replica before its new one can vote.
+        // replica before its new replica can vote.
         if (promoted.Length > 0 || current.Voters.Any(voters.Contains))
         {
             // The map may have canceled a new replica that was meant to replace a leaving voter. The group does not

@@ -3,18 +3,18 @@ using Quorate.Core;
 namespace Quorate.Replication;
 
 /// <summary>
-/// Decides whether a keyspace may be split into more shards now, and returns the reason if not. See Splits.md.
+/// Decides whether a keyspace may be split into more shards now, and explains any refusal. See Splits.md.
 /// </summary>
 public static class GrowthRules
 {
     private const string QuotaMessage =
         "the keyspace needs as much room below its quota as its largest shard takes; raise --quota-bytes";
 
-    /// <summary>Returns why adding shards must not begin; null if it may.</summary>
-    /// <param name="report">The map and the members.</param>
+    /// <summary>Returns the reason why adding shards must not begin; null if it may begin.</summary>
+    /// <param name="report">The placement map and the members' load.</param>
     /// <param name="keyspace">The keyspace.</param>
-    /// <param name="rewritesRows">True if all its rows will be written again.</param>
-    /// <param name="nameOf">Formats a member's name for the message. Default: its id.</param>
+    /// <param name="rewritesRows">True if all of the keyspace's rows will be rewritten.</param>
+    /// <param name="nameOf">Formats a member's name for the message. By default, the member's ID is used.</param>
     public static string? ReasonNotToStart(
         PlacementReport report, Keyspace keyspace, bool rewritesRows, Func<NodeId, string>? nameOf = null)
     {
@@ -26,7 +26,9 @@ public static class GrowthRules
             : DiskShortage(report, keyspace, rewritesRows ? sizes[0] : 0, nameOf ?? IdOf);
     }
 
-    /// <summary>Returns what blocks the next step of adding shards; null if nothing does.</summary>
+    /// <summary>
+    /// Returns the reason why the next step of adding shards is blocked; null if the step is not blocked.
+    /// </summary>
     public static string? BlockingReason(PlacementReport report, Keyspace keyspace, Func<NodeId, string>? nameOf = null)
     {
         ArgumentNullException.ThrowIfNull(report);
@@ -55,7 +57,10 @@ public static class GrowthRules
             : null;
     }
 
-    /// <summary>True if more rewritten rows could make the quota refuse the writes of clients.</summary>
+    /// <summary>
+    /// True if the keyspace is so close to its quota that rewriting more rows could cause clients' writes to be
+    /// refused.
+    /// </summary>
     internal static bool IsNearQuota(Keyspace keyspace, long bytes) =>
         keyspace.QuotaBytes > 0 && bytes >= keyspace.QuotaBytes - (keyspace.QuotaBytes / 16);
 
@@ -63,7 +68,7 @@ public static class GrowthRules
     internal static bool HasNoMoves(PlacementTable table, Keyspace keyspace) =>
         keyspace.Shards.All(shard => table.Find(shard) is { } placed && placed.Desired.SequenceEqual(placed.Members));
 
-    // After a split, both shards count the full size of the shared files until compaction has rewritten them.
+    // After a split, both shards count the full size of the shared files until compaction has rewritten those files.
     private static bool LacksQuota(Keyspace keyspace, long[] sizes) => IsNearQuota(keyspace, sizes.Sum() + sizes.Max());
 
     private static string IdOf(NodeId member) => $"{member.Value:x}";

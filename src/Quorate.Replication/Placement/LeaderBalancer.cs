@@ -5,7 +5,7 @@ namespace Quorate.Replication;
 
 /// <summary>
 /// Plans the leadership transfers that balance leaders across the members, in proportion to their weights: first within
-/// each sharded keyspace, then over all shards. Placements.md has the rules.
+/// each sharded keyspace, then over all shards. Placements.md describes the rules.
 /// </summary>
 internal sealed class LeaderBalancer
 {
@@ -17,8 +17,8 @@ internal sealed class LeaderBalancer
     private readonly Dictionary<(NodeId, ShardId), ReplicaLoad> _replicas = [];
     private readonly Dictionary<ShardId, NodeId> _leaders = [];
 
-    // The number of shards that each member leads in each sharded keyspace. The default shard id holds its total over
-    // all keyspaces.
+    // The number of shards that each member leads in each sharded keyspace. The entry with the default shard ID holds
+    // the member's total over all keyspaces.
     private readonly Dictionary<(NodeId, ShardId Keyspace), int> _leaderCounts = [];
 
     public LeaderBalancer(PlacementReport report)
@@ -69,13 +69,13 @@ internal sealed class LeaderBalancer
     public IEnumerable<NodeId> Successors(ShardPlacements shard) =>
         PreferredLeaders(shard).Where(member => _leaders.ContainsKey(shard.Shard) && CanTakeOver(member, shard.Shard));
 
-    // The leader of the first shard is never moved, because etcd's clients and tools watch it. Neither is one that an
-    // operator has pinned.
+    // The leadership of the first shard is never moved, because etcd's clients and tools monitor that leader. A
+    // leadership that an operator has pinned is not moved either.
     private bool MayMove(ShardPlacements shard) => shard.Shard != ShardId.First
         && _leaders.TryGetValue(shard.Shard, out NodeId leader) && !_replicas[(leader, shard.Shard)].IsPinned;
 
-    // The voters that should lead the shard, by label and region. This depends only on the map, so a flapping member
-    // does not change it.
+    // The voters that should lead the shard, by label and region. The result depends only on the placement map, so a
+    // member whose connection is flapping does not change the result.
     private NodeId[] PreferredLeaders(ShardPlacements shard)
     {
         MemberTraits[] voters =

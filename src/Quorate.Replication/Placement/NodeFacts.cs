@@ -19,21 +19,24 @@ public readonly record struct ReplicaLoad(ShardId Shard, long Bytes, bool IsLead
     public long DeadBytes { get; init; }
 
     /// <summary>
-    /// The amount of data in a volume (a shard of object data); null for any other shard, and for a replica without a
-    /// state.
+    /// The amount of data in a volume (a shard of object data); null for any other shard, and for a replica that has no
+    /// state yet.
     /// </summary>
     public VolumeSize? Volume { get; init; }
 
-    /// <summary>True if it leads because an operator has chosen it.</summary>
+    /// <summary>True if the replica is the leader because an operator has chosen it.</summary>
     public bool IsPinned { get; init; }
 
-    /// <summary>True if it should not become the leader: it lags, is damaged, or its member has just started.</summary>
+    /// <summary>
+    /// True if the replica should not become the leader, because the replica lags or is damaged, or its member has just
+    /// started.
+    /// </summary>
     public bool IsUnready { get; init; }
 
     /// <summary>The number of the shard's members that this node cannot reach, capped at 7.</summary>
     public int UnreachablePeers { get; init => field = Math.Min(value, MaxUnreachable); }
 
-    /// <summary>Its write rate in bytes per second, over about the last half minute.</summary>
+    /// <summary>The replica's write rate in bytes per second, averaged over about the last half minute.</summary>
     public long RecentRate { get; init; }
 
     // From the lowest bit: leader, pinned, unready, unreachable peers (3 bits), recent rate in 4 KiB/s. Earlier
@@ -59,24 +62,24 @@ public readonly record struct ReplicaLoad(ShardId Shard, long Bytes, bool IsLead
 public readonly record struct SnapshotSendStatus(ShardId Shard, NodeId To, long Bytes, long Total, long Milliseconds);
 
 /// <summary>
-/// The load report that a node sends to all others every few seconds, for the planner. It is not stored, because a
-/// restarted member soon receives it again.
+/// The load report that a node sends to all other nodes every few seconds, for the planner. The report is not stored,
+/// because a restarted member soon receives a new report.
 /// Layout: total varuint | free varuint | pressure varuint | n varuint, n x (shard varuint | bytes varuint | state
 /// varuint).
-/// Optional parts follow. Each is written if it or a later part has content:
-/// 1. From <see cref="FeatureLevel.ManyKeyspaces"/>: n x write rate varuint | m varuint, m x (shard varuint | to u64 |
+/// Optional parts follow. A part is written if that part or any later part has content:
+/// 1. Since <see cref="FeatureLevel.ManyKeyspaces"/>: n x write rate varuint | m varuint, m x (shard varuint | to u64 |
 /// bytes varuint | total varuint | milliseconds varuint).
-/// 2. For volumes: n x (volume u8, and if it is 1: content bytes varuint | chunks varuint).
-/// 3. From <see cref="FeatureLevel.AutomaticSplits"/>: m varuint, m x <see cref="SplitProposal"/>.
-/// 4. From <see cref="FeatureLevel.DeadByteReports"/>: n x dead bytes varuint.
+/// 2. For volumes: n x (is volume u8, and for a volume: content bytes varuint | chunks varuint).
+/// 3. Since <see cref="FeatureLevel.AutomaticSplits"/>: m varuint, m x <see cref="SplitProposal"/>.
+/// 4. Since <see cref="FeatureLevel.DeadByteReports"/>: n x dead bytes varuint.
 /// </summary>
 /// <param name="TotalBytes">The size of the node's disk; 0 if it is unknown.</param>
 /// <param name="FreeBytes">The free space on that disk.</param>
-/// <param name="Pressure">The highest <see cref="ShardStatus.WritePressure"/> of its replicas.</param>
-/// <param name="Shards">The node's replicas, except that of the cluster group.</param>
+/// <param name="Pressure">The highest <see cref="ShardStatus.WritePressure"/> of the node's replicas.</param>
+/// <param name="Shards">The node's replicas, except the replica of the cluster group.</param>
 public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, ImmutableArray<ReplicaLoad> Shards)
 {
-    /// <summary>True if its disk is nearly full or has stalled.</summary>
+    /// <summary>True if the node's disk is nearly full or has stalled.</summary>
     public bool RefusesWrites => Pressure >= PlacementPlan.RefusalPressure;
 
     private const int MinShardBytes = 3; // The minimum encoded size of one shard.
@@ -86,7 +89,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
     /// <summary>The snapshots that the node is sending to new replicas.</summary>
     public ImmutableArray<SnapshotSendStatus> OutgoingSnapshots { get; init; } = [];
 
-    /// <summary>The splits that it proposes for shards that it leads.</summary>
+    /// <summary>The splits that the node proposes for the shards that it leads.</summary>
     public ImmutableArray<SplitProposal> Splits { get; init; } = [];
 
     internal void Write(ByteWriter writer)
@@ -221,11 +224,12 @@ public sealed record NodeFacts(MemberTraits Traits)
     /// </summary>
     public bool IsLost { get; init; }
 
-    /// <summary>The member's last load report; null before the first.</summary>
+    /// <summary>The member's last load report; null before the first report.</summary>
     public NodeLoad? Load { get; init; }
 
     /// <summary>
-    /// If this is a standby member (a non-voter for disaster recovery), its last report of its replicas.
+    /// For a standby member (a non-voter for disaster recovery), the status of each replica in the member's last
+    /// report.
     /// </summary>
     internal IReadOnlyDictionary<ShardId, StandbyReplicaStatus> StandbyReplicas { get; init; } =
         ImmutableSortedDictionary<ShardId, StandbyReplicaStatus>.Empty;
@@ -233,10 +237,10 @@ public sealed record NodeFacts(MemberTraits Traits)
     /// <summary>True if the member is reachable.</summary>
     public bool IsReachable => UnreachableMilliseconds == 0;
 
-    /// <summary>True if its last load report says that it refuses writes.</summary>
+    /// <summary>True if the member's last load report shows that the member refuses writes.</summary>
     public bool RefusesWrites => Load is { Pressure: >= PlacementPlan.RefusalPressure };
 
-    /// <summary>True if it has the label. Every member has the empty label.</summary>
+    /// <summary>True if the member has the label. Every member has the empty label.</summary>
     public bool HasLabel(string label) => Traits.Labels.Satisfies(label);
 }
 
@@ -254,20 +258,28 @@ public sealed record PlacementLimits
     public long MaxBytesInFlight { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// The maximum steps in one plan. The next plan follows a second later, with newer facts. Default: 16.
+    /// The maximum number of steps in one plan. The next plan follows a second later, with newer load reports. Default:
+    /// 16.
     /// </summary>
     public int MaxSteps { get; init; } = 16;
 
-    /// <summary>The disk usage above which replicas move off a node. Default: 85.</summary>
+    /// <summary>The disk usage, in percent, above which replicas are moved off a node. Default: 85.</summary>
     public int FullPercent { get; init; } = 85;
 
-    /// <summary>The maximum disk usage of a node after it has received a replica. Default: 75.</summary>
+    /// <summary>
+    /// The maximum disk usage, in percent, of a node after the node has received a replica. Default: 75.
+    /// </summary>
     public int ReceivePercent { get; init; } = 75;
 
-    /// <summary>The higher limit for the repair of a volume, if no member meets the usual one. Default: 95.</summary>
+    /// <summary>
+    /// The higher disk usage limit, in percent, for the repair of a volume if no member meets
+    /// <see cref="ReceivePercent"/>. Default: 95.
+    /// </summary>
     public int VolumeRepairPercent { get; init; } = 95;
 
-    /// <summary>How far a node may deviate from its share before replicas move, in percent. Default: 5.</summary>
+    /// <summary>
+    /// How far a node's load may deviate from its fair share before replicas are moved, in percent. Default: 5.
+    /// </summary>
     public int TolerancePercent { get; init; } = 5;
 
     /// <summary>
@@ -277,19 +289,20 @@ public sealed record PlacementLimits
     public int MaxPressure { get; init; } = 500;
 
     /// <summary>
-    /// The fixed cost that is added to each replica's size, because small ones cost too. Default: 16 MiB.
+    /// The fixed cost that is added to each replica's size, because even an empty replica uses resources. Default: 16
+    /// MiB.
     /// </summary>
     public long ReplicaOverheadBytes { get; init; } = 16L * 1024 * 1024;
 
     /// <summary>
-    /// The seconds of writes that are added to each replica's size, so that a small and busy replica weighs as much as
-    /// a large one. Default: 600.
+    /// Each replica's size is increased by the bytes that the replica writes in this number of seconds, so that a small
+    /// but busy replica counts as much as a large replica. Default: 600.
     /// </summary>
     public long SecondsOfWrites { get; init; } = 600;
 
     /// <summary>
-    /// True to balance the leaders of all shards. False selects the rule of release 4, which balances only those of
-    /// shards with a replication factor. Default: true.
+    /// True to balance the leaders of all shards. False selects the rule of release 4, which balances only the leaders
+    /// of shards with a replication factor. Default: true.
     /// </summary>
     public bool BalancesLeaders { get; init; } = true;
 }

@@ -6,7 +6,7 @@ public sealed record PlacementConfig
     /// <summary>The node's <see cref="Core.MemberTraits.Zone"/>. Default: none.</summary>
     public string Zone { get; init; } = "";
 
-    /// <summary>Its labels. Default: none.</summary>
+    /// <summary>The node's labels. Default: none.</summary>
     public Core.MemberLabels Labels { get; init; }
 
     /// <summary>
@@ -15,22 +15,22 @@ public sealed record PlacementConfig
     public bool IsStandby { get; init; }
 
     /// <summary>
-    /// True if a standby region distributes shards among its members, instead of keeping every shard on each. It is
-    /// false only in simulations of release 4. Default: true.
+    /// True if a standby region distributes shards among its members, instead of keeping every shard on each member.
+    /// The setting is false only in simulations of release 4. Default: true.
     /// </summary>
     public bool DistributesStandby { get; init; } = true;
 
-    /// <summary>True if it encrypts its data directory.</summary>
+    /// <summary>True if the node encrypts its data directory.</summary>
     public bool Encrypts { get; init; }
 
     /// <summary>
-    /// The node's capacity relative to the others. Default: 0, which means the size of its disk in GiB.
+    /// The node's capacity relative to the other nodes. Default: 0, which means the size of its disk in GiB.
     /// </summary>
     public long Weight { get; init; }
 
     /// <summary>
-    /// The milliseconds for which a member may be unreachable before its replicas are rebuilt elsewhere; 0 for never.
-    /// Default: ten minutes, which covers most restarts and repairs.
+    /// The milliseconds for which a member may be unreachable before its replicas are rebuilt elsewhere; 0 disables the
+    /// rebuilding. Default: ten minutes, which covers most restarts and repairs.
     /// </summary>
     public long ReplaceAfter { get; init; } = 600_000;
 
@@ -47,23 +47,24 @@ public sealed record PlacementConfig
     public long MoveBytesPerSecond { get; init; } = 32L * 1024 * 1024;
 
     /// <summary>
-    /// Returns the disk's size and free space, as last measured. It must be fast. Default: null, unknown.
+    /// Returns the disk's size and free space, as last measured. The function must return quickly. Default: null, which
+    /// means that the size is unknown.
     /// </summary>
     public Func<(long Total, long Free)>? DiskSpace { get; init; }
 
-    /// <summary>Ticks from one plan to the next. Default: 100, a second.</summary>
+    /// <summary>The ticks between two plans. Default: 100 (one second).</summary>
     public int PlanTicks { get; init; } = 100;
 
-    /// <summary>The ticks between two load reports. Default: 500, five seconds.</summary>
+    /// <summary>The ticks between two load reports. Default: 500 (five seconds).</summary>
     public int LoadReportTicks { get; init; } = 500;
 
     /// <summary>
-    /// The cooldown after a planned leadership transfer, in ticks. It also paces the retries and timeouts of splits.
-    /// Default: 6,000, a minute.
+    /// The cooldown after a planned leadership transfer, in ticks. The same interval is used for the retries and
+    /// timeouts of splits. Default: 6,000 (one minute).
     /// </summary>
     /// <remarks>
-    /// With <see cref="PlacementLimits.BalancesLeaders"/>, the cooldown of transfers is a third of this, because each
-    /// round waits for new load reports.
+    /// With <see cref="PlacementLimits.BalancesLeaders"/>, the cooldown of transfers is a third of this value, because
+    /// each round of transfers already waits for new load reports.
     /// </remarks>
     public int CooldownTicks { get; init; } = 6_000;
 
