@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Quorate.Client.Calls;
+using Quorate.Core;
 using Quorate.Fixtures;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Recovery;
@@ -214,7 +215,9 @@ public sealed class RecoverTests : IAsyncDisposable
             await RunAsync("a", $"kv put key kept --keyspace {keyspace}");
         }
 
-        await Eventually.TrueAsync(() => HeldBy("b") == 1 && HeldBy("c") == 1);
+        // While the first keyspace moves from b to c, each of them may also hold one replica.
+        await Eventually.TrueAsync(
+            () => HeldBy("b") is [var one] && HeldBy("c") is [var other] && one != other && IsSettled());
         await ReadAllAsync("");
         await Eventually.HoldsAsync(() => RunAsync("a", "cluster status"));
         await StopAsync("a");
@@ -229,9 +232,15 @@ public sealed class RecoverTests : IAsyncDisposable
 
         await RecoverAloneAsync("c");
         await ReadAllAsync("");
-        Assert.Equal((1, 1), (HeldBy("b"), HeldBy("c")));
+        Assert.Equal((1, 1), (HeldBy("b").Length, HeldBy("c").Length));
 
-        int HeldBy(string member) => _running[member].Node!.Keyspaces.Shards.Count(_running[member].Node!.CanServe);
+        ShardId[] HeldBy(string member) =>
+            [.. _running[member].Node!.Keyspaces.Shards.Where(_running[member].Node!.CanServe)];
+
+        // Each shard has its voter and one standby replica, and no move is under way.
+        bool IsSettled() => Names.Select(member => _running[member].Node!).All(static node => node.Keyspaces.Shards.All(
+            shard => node.PlacementMap?.Find(shard) is { Desired.Length: 2 } placed
+                && placed.Desired.SequenceEqual(placed.Members)));
 
         Task ReadAllAsync(string flags) => Task.WhenAll(
             from member in Names[1..]

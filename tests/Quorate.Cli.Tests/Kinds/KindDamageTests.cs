@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Quorate.Core;
 using Quorate.Fixtures;
 using Xunit;
 
@@ -16,7 +17,7 @@ public sealed class KindDamageTests
     {
         KindSample[] kinds = [.. KindSample.All];
         await using var cluster = new KindCluster(kinds, "a");
-        await cluster.CreateAsync();
+        await CreateAsync(cluster);
         await Task.WhenAll(kinds.Select(async kind =>
         {
             var ledger = new Ledger(kind);
@@ -26,8 +27,7 @@ public sealed class KindDamageTests
             await ledger.WriteAsync(client);
             await cluster.RunAsync($"defrag --keyspace {kind.Name}");
         }));
-        await Eventually.TrueAsync(
-            () => ValueFiles(cluster).DistinctBy(Path.GetDirectoryName).Count() == kinds.Length, "value files");
+        await FlushedAsync(cluster, shards: kinds.Length);
         await cluster.StopAsync("a");
         foreach (string file in ValueFiles(cluster)) { Flip(file, FirstValueOffset); }
 
@@ -64,13 +64,10 @@ public sealed class KindDamageTests
     public async Task A_single_member_outlasts_a_compaction_that_meets_a_damaged_value()
     {
         await using var cluster = new KindCluster([], "a");
-        await cluster.CreateAsync();
+        await CreateAsync(cluster);
         string large = new('v', 2000);
-        await Eventually.HoldsAsync(async () =>
-        {
-            await cluster.RunAsync("kv put precious old", $"kv put precious {large}", "defrag");
-            Assert.NotEmpty(ValueFiles(cluster));
-        });
+        await cluster.RunAsync("kv put precious old", $"kv put precious {large}", "defrag");
+        await FlushedAsync(cluster, shards: 1);
         await cluster.StopAsync("a");
         foreach (string file in ValueFiles(cluster)) { Flip(file, FirstValueOffset); }
         await cluster.StartAsync(["a"]);
@@ -90,12 +87,9 @@ public sealed class KindDamageTests
     public async Task An_export_ends_before_a_logged_write_that_needs_a_damaged_value()
     {
         await using var cluster = new KindCluster([], "a");
-        await cluster.CreateAsync();
-        await Eventually.HoldsAsync(async () =>
-        {
-            await cluster.RunAsync($"kv put precious {new string('v', 2000)}", "defrag");
-            Assert.NotEmpty(ValueFiles(cluster));
-        });
+        await CreateAsync(cluster);
+        await cluster.RunAsync($"kv put precious {new string('v', 2000)}", "defrag");
+        await FlushedAsync(cluster, shards: 1);
         await cluster.RunAsync("kv put before 1", "kv put precious new --prev-kv");
         await cluster.StopAsync("a");
         foreach (string file in ValueFiles(cluster)) { Flip(file, FirstValueOffset); }
@@ -105,6 +99,19 @@ public sealed class KindDamageTests
         Assert.True(code == 12, output);
         Assert.Contains("after log entry", output, StringComparison.Ordinal);
     }
+
+    // A new cluster writes no value files until it has raised its feature level.
+    private static async Task CreateAsync(KindCluster cluster)
+    {
+        await cluster.CreateAsync();
+        await Eventually.TrueAsync(() => cluster.NodeOf("a").Level == FeatureLevel.Newest);
+    }
+
+    // "defrag" only starts a flush, and a value file appears before its flush has ended.
+    private static Task FlushedAsync(KindCluster cluster, int shards) => Eventually.TrueAsync(
+        () => shards == cluster.NodeOf("a").Statuses.Count(status => status.FlushedBytes > 0 && ValueFiles(cluster)
+            .Any(file => file.Contains($"shards/{status.Shard.Value}/", StringComparison.Ordinal))),
+        "value files");
 
     private static void AssertRefused((int Code, string Output) result)
     {
