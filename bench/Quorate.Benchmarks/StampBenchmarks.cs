@@ -46,9 +46,9 @@ public class StampBenchmarks
     [Benchmark]
     public RequestTimes? Told()
     {
-        _times.TimesAllRequests = true;
+        _times.RecordsAllRequests = true;
         RequestTimes? times = Turns(requests: 1);
-        _times.TimesAllRequests = false;
+        _times.RecordsAllRequests = false;
         return times;
     }
 
@@ -59,7 +59,7 @@ public class StampBenchmarks
         _times.BeginTurn();
         RequestTimes? times = _times.TimesOf(ShardId.First, new(_entry), RequestOutcome.Unknown, Stopwatch.GetTimestamp(), _times.TurnStart);
         _slow.TryEnter();
-        _slow.Recent.Add(new SlowRequest("etcd", "KV/Put", [], RequestTimes.Slow, "ok", "", "", times));
+        _slow.Recent.Add(new SlowRequest("etcd", "KV/Put", [], RequestTimes.SlowThreshold, "ok", "", "", times));
     }
 
     private RequestTimes? Turns(int requests)

@@ -34,7 +34,7 @@ public sealed record AccessVersion(ulong Sequence, UInt128 Digest, bool IsLocked
     public static AccessVersion Read(ref ByteReader reader)
     {
         var version = new AccessVersion(reader.VarUInt(), new UInt128(reader.U64(), reader.U64()), reader.Bool());
-        ulong[] parts = new ulong[reader.Count(reader.Remaining / sizeof(ulong))];
+        ulong[] parts = new ulong[reader.ReadCount(reader.Remaining / sizeof(ulong))];
         for (int i = 0; i < parts.Length; i++) { parts[i] = reader.U64(); }
         return version with { PartHashes = [.. parts] };
     }

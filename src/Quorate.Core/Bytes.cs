@@ -293,7 +293,7 @@ public ref struct ByteReader
     /// Reads a varint count or length, and sets <see cref="Failed"/> if the value exceeds <paramref name="max"/>. The
     /// caller can thus bound the value before allocating memory for it.
     /// </summary>
-    public int Count(int max)
+    public int ReadCount(int max)
     {
         ulong value = !Failed && Offset < _bytes.Length && _bytes[Offset] < 0x80 ? _bytes[Offset++] : VarUInt();
         if (value > (ulong)max)
@@ -311,7 +311,7 @@ public ref struct ByteReader
         // Fast path for a one-byte length. Commands on collections decode many short elements, and spend much of their
         // time in this method.
         ReadOnlySpan<byte> rest = _bytes[Offset..];
-        if (Failed || rest.IsEmpty || rest[0] >= Math.Min(0x80, rest.Length)) { return Raw(Count(Remaining)); }
+        if (Failed || rest.IsEmpty || rest[0] >= Math.Min(0x80, rest.Length)) { return Raw(ReadCount(Remaining)); }
         Offset += 1 + rest[0];
         return rest.Slice(1, rest[0]);
     }

@@ -36,7 +36,7 @@ public readonly record struct EpochStart(int Epoch, long Position)
         ImmutableArray<EpochStart> starts = [];
         while (reader.Remaining > 0 && !reader.Failed)
         {
-            starts = starts.Add(new(reader.Count(int.MaxValue), (long)reader.VarUInt()));
+            starts = starts.Add(new(reader.ReadCount(int.MaxValue), (long)reader.VarUInt()));
         }
 
         return starts;

@@ -21,22 +21,23 @@ public static class ExactMath
     private const int TableSteps = 16; // The tables have one entry per multiple of 1/16.
 
     // Pi times 2^ConstantBits, computed by Machin's formula.
-    private static readonly BigInteger PiBits = (16 * ArcOfReciprocal(5, -1)) - (4 * ArcOfReciprocal(239, -1));
+    private static readonly BigInteger PiBits =
+        (16 * InverseTangentOfReciprocal(5, -1)) - (4 * InverseTangentOfReciprocal(239, -1));
     private static readonly ulong[] TwoOverPi = MakeTwoOverPi();
-    private static readonly Pair Pi = ToPair(PiBits);
-    private static readonly Pair HalfPi = new(Pi.High / 2, Pi.Low / 2);
-    private static readonly Pair Ln2 = ToPair(2 * ArcOfReciprocal(3, 1));
-    private static readonly Pair[] ExpTerms = MakeCoefficients(9, static k => (k + 1, 1));
-    private static readonly Pair[] SinTerms = MakeCoefficients(14, static k => (2 * k * ((2 * k) + 1), -1));
-    private static readonly Pair[] CosTerms = MakeCoefficients(15, static k => ((2 * k) - 1) * 2 * k is var divisor ? (divisor, -1) : default);
-    private static readonly Pair[] AtanTerms = [.. Enumerable.Range(0, 12).Select(static k => new Pair(k % 2 == 0 ? 1 : -1) / new Pair((2 * k) + 1))];
-    private static readonly Pair[] LogTerms = [.. Enumerable.Range(0, 12).Select(static k => new Pair(2) / new Pair((2 * k) + 1))];
-    private static readonly Pair[] Atans = MakeAtans();
-    private static readonly Pair[] Logs = MakeLogs();
-    private static readonly Pair InverseLn10 = new Pair(1) / LogOf(10);
+    private static readonly DoubleDouble Pi = ToDoubleDouble(PiBits);
+    private static readonly DoubleDouble HalfPi = new(Pi.High / 2, Pi.Low / 2);
+    private static readonly DoubleDouble Ln2 = ToDoubleDouble(2 * InverseTangentOfReciprocal(3, 1));
+    private static readonly DoubleDouble[] ExpTerms = MakeCoefficients(9, static k => (k + 1, 1));
+    private static readonly DoubleDouble[] SinTerms = MakeCoefficients(14, static k => (2 * k * ((2 * k) + 1), -1));
+    private static readonly DoubleDouble[] CosTerms = MakeCoefficients(15, static k => ((2 * k) - 1) * 2 * k is var divisor ? (divisor, -1) : default);
+    private static readonly DoubleDouble[] AtanTerms = [.. Enumerable.Range(0, 12).Select(static k => new DoubleDouble(k % 2 == 0 ? 1 : -1) / new DoubleDouble((2 * k) + 1))];
+    private static readonly DoubleDouble[] LogTerms = [.. Enumerable.Range(0, 12).Select(static k => new DoubleDouble(2) / new DoubleDouble((2 * k) + 1))];
+    private static readonly DoubleDouble[] Atans = MakeAtans();
+    private static readonly DoubleDouble[] Logs = MakeLogs();
+    private static readonly DoubleDouble InverseLn10 = new DoubleDouble(1) / LogOf(10);
 
     /// <summary>e to the power of x.</summary>
-    public static double Exp(double x) => double.IsNaN(x) ? x : x > 710 ? double.PositiveInfinity : x < -746 ? 0 : RoundedExp(new Pair(x));
+    public static double Exp(double x) => double.IsNaN(x) ? x : x > 710 ? double.PositiveInfinity : x < -746 ? 0 : RoundedExp(new DoubleDouble(x));
 
     /// <summary>The natural logarithm.</summary>
     public static double Log(double x) => x > 0 && double.IsFinite(x) ? LogOf(x).Sum : x == 0 ? double.NegativeInfinity : x > 0 ? x : double.NaN;
@@ -60,9 +61,9 @@ public static class ExactMath
         else if (x < 0 && !isInteger) { return double.NaN; }
         else
         {
-            Pair exponent = LogOf(size);
+            DoubleDouble exponent = LogOf(size);
             double estimate = exponent.High * y;
-            power = estimate == 0 ? 1 : estimate > 710 ? double.PositiveInfinity : estimate < -746 ? 0 : RoundedExp(exponent * new Pair(y));
+            power = estimate == 0 ? 1 : estimate > 710 ? double.PositiveInfinity : estimate < -746 ? 0 : RoundedExp(exponent * new DoubleDouble(y));
         }
 
         return isOdd && double.IsNegative(x) ? -power : power;
@@ -72,7 +73,7 @@ public static class ExactMath
     public static double Sin(double x)
     {
         if (Math.Abs(x) < 1e-8 || !double.IsFinite(x)) { return x - (double.IsFinite(x) ? 0 : x); }
-        int quadrant = Reduce(x, out Pair remainder);
+        int quadrant = Reduce(x, out DoubleDouble remainder);
         double sine = (quadrant & 1) == 0 ? SinOf(remainder).Sum : CosOf(remainder).Sum;
         return quadrant < 2 ? sine : -sine;
     }
@@ -81,7 +82,7 @@ public static class ExactMath
     public static double Cos(double x)
     {
         if (!double.IsFinite(x)) { return double.NaN; }
-        int quadrant = Reduce(x, out Pair remainder);
+        int quadrant = Reduce(x, out DoubleDouble remainder);
         double cosine = (quadrant & 1) == 0 ? CosOf(remainder).Sum : SinOf(remainder).Sum;
         return quadrant is 0 or 3 ? cosine : -cosine;
     }
@@ -90,7 +91,7 @@ public static class ExactMath
     public static double Tan(double x)
     {
         if (Math.Abs(x) < 1e-8 || !double.IsFinite(x)) { return x - (double.IsFinite(x) ? 0 : x); }
-        int quadrant = Reduce(x, out Pair remainder);
+        int quadrant = Reduce(x, out DoubleDouble remainder);
         return (quadrant & 1) == 0
             ? (SinOf(remainder) / CosOf(remainder)).Sum
             : -(CosOf(remainder) / SinOf(remainder)).Sum;
@@ -100,7 +101,9 @@ public static class ExactMath
     public static double Asin(double x)
     {
         if (!(Math.Abs(x) < 1)) { return Math.Abs(x) == 1 ? Math.CopySign(HalfPi.High, x) : double.NaN; }
-        return Math.Abs(x) < 1e-8 ? x : Math.CopySign(AtanOf(new Pair(Math.Abs(x)) / SqrtOneMinusSquare(x)).Sum, x);
+        return Math.Abs(x) < 1e-8
+            ? x
+            : Math.CopySign(AtanOf(new DoubleDouble(Math.Abs(x)) / SqrtOneMinusSquare(x)).Sum, x);
     }
 
     /// <summary>The arccosine, from 0 to pi.</summary>
@@ -108,7 +111,7 @@ public static class ExactMath
     {
         if (!(Math.Abs(x) < 1)) { return x == 1 ? 0 : x == -1 ? Pi.High : double.NaN; }
         if (Math.Abs(x) < 1e-17) { return HalfPi.High; }
-        Pair angle = AtanOf(SqrtOneMinusSquare(x) / new Pair(Math.Abs(x)));
+        DoubleDouble angle = AtanOf(SqrtOneMinusSquare(x) / new DoubleDouble(Math.Abs(x)));
         return x > 0 ? angle.Sum : (Pi - angle).Sum;
     }
 
@@ -116,7 +119,7 @@ public static class ExactMath
     public static double Atan(double x)
     {
         double size = Math.Abs(x);
-        return double.IsNaN(x) || size < 1e-8 ? x : Math.CopySign(size > 1e17 ? HalfPi.High : AtanOf(new Pair(size)).Sum, x);
+        return double.IsNaN(x) || size < 1e-8 ? x : Math.CopySign(size > 1e17 ? HalfPi.High : AtanOf(new DoubleDouble(size)).Sum, x);
     }
 
     /// <summary>The angle from -pi to pi of the point (x, y).</summary>
@@ -132,7 +135,8 @@ public static class ExactMath
         int difference = Math.ILogB(height) - scale;
         if (difference > 60) { return Math.CopySign(HalfPi.High, y); }
         if (difference < -60) { return Math.CopySign(isLeft ? Pi.High : height / width, y); }
-        Pair angle = AtanOf(new Pair(Math.ScaleB(height, -scale)) / new Pair(Math.ScaleB(width, -scale)));
+        DoubleDouble angle =
+            AtanOf(new DoubleDouble(Math.ScaleB(height, -scale)) / new DoubleDouble(Math.ScaleB(width, -scale)));
         return Math.CopySign((isLeft ? Pi - angle : angle).Sum, y);
     }
 
@@ -141,14 +145,14 @@ public static class ExactMath
     {
         double size = Math.Abs(x);
         if (double.IsNaN(x) || size < 1e-8) { return x; }
-        return Math.CopySign(size > 711 ? double.PositiveInfinity : size > 40 ? RoundedExp(new Pair(size), -1) : ((ExpOf(size) - ExpOf(-size)) * new Pair(0.5)).Sum, x);
+        return Math.CopySign(size > 711 ? double.PositiveInfinity : size > 40 ? RoundedExp(new DoubleDouble(size), -1) : ((ExpOf(size) - ExpOf(-size)) * new DoubleDouble(0.5)).Sum, x);
     }
 
     /// <summary>The hyperbolic cosine.</summary>
     public static double Cosh(double x)
     {
         double size = Math.Abs(x);
-        return double.IsNaN(x) ? x : size > 711 ? double.PositiveInfinity : size > 40 ? RoundedExp(new Pair(size), -1) : ((ExpOf(size) + ExpOf(-size)) * new Pair(0.5)).Sum;
+        return double.IsNaN(x) ? x : size > 711 ? double.PositiveInfinity : size > 40 ? RoundedExp(new DoubleDouble(size), -1) : ((ExpOf(size) + ExpOf(-size)) * new DoubleDouble(0.5)).Sum;
     }
 
     /// <summary>The hyperbolic tangent.</summary>
@@ -185,26 +189,26 @@ public static class ExactMath
 
     // Uses e^x = 2^k e^r. Returns e^r, and sets power to k. The method computes e^(r/256) and squares it eight times.
     // Intermediate values are stored minus 1, so that small terms keep their precision.
-    private static Pair ExpOf(Pair x, out int power)
+    private static DoubleDouble ExpOf(DoubleDouble x, out int power)
     {
         power = (int)Math.Round(x.High / Ln2.High);
-        Pair remainder = x - (Ln2 * new Pair(power));
-        remainder = new Pair(remainder.High / 256, remainder.Low / 256);
-        Pair result = remainder * Sum(ExpTerms, remainder, precise: 5);
+        DoubleDouble remainder = x - (Ln2 * new DoubleDouble(power));
+        remainder = new DoubleDouble(remainder.High / 256, remainder.Low / 256);
+        DoubleDouble result = remainder * Sum(ExpTerms, remainder, precise: 5);
         for (int i = 0; i < 8; i++) { result = result + result + (result * result); }
-        return result + new Pair(1);
+        return result + new DoubleDouble(1);
     }
 
-    private static Pair ExpOf(double x)
+    private static DoubleDouble ExpOf(double x)
     {
-        Pair result = ExpOf(new Pair(x), out int power);
-        return new Pair(Math.ScaleB(result.High, power), Math.ScaleB(result.Low, power));
+        DoubleDouble result = ExpOf(new DoubleDouble(x), out int power);
+        return new DoubleDouble(Math.ScaleB(result.High, power), Math.ScaleB(result.Low, power));
     }
 
-    private static double RoundedExp(Pair exponent, int power = 0) => Math.ScaleB(ExpOf(exponent, out int binaryExponent).Sum, binaryExponent + power);
+    private static double RoundedExp(DoubleDouble exponent, int power = 0) => Math.ScaleB(ExpOf(exponent, out int binaryExponent).Sum, binaryExponent + power);
 
     // x = 2^k m, and log m = log c + 2 atanh((m - c) / (m + c)), where c is the multiple of 1/16 nearest to m.
-    private static Pair LogOf(double x)
+    private static DoubleDouble LogOf(double x)
     {
         int power = Math.ILogB(x);
         double mantissa = Math.ScaleB(x, -power);
@@ -216,39 +220,40 @@ public static class ExactMath
 
         int tableIndex = (int)Math.Round(mantissa * TableSteps);
         double tablePoint = tableIndex / (double)TableSteps;
-        Pair quotient = new Pair(mantissa - tablePoint) / (new Pair(mantissa) + new Pair(tablePoint));
-        Pair result = quotient * Sum(LogTerms, quotient * quotient, precise: 6);
+        DoubleDouble quotient =
+            new DoubleDouble(mantissa - tablePoint) / (new DoubleDouble(mantissa) + new DoubleDouble(tablePoint));
+        DoubleDouble result = quotient * Sum(LogTerms, quotient * quotient, precise: 6);
         if (tableIndex != TableSteps) { result += Logs[tableIndex]; }
-        return power == 0 ? result : result + (Ln2 * new Pair(power));
+        return power == 0 ? result : result + (Ln2 * new DoubleDouble(power));
     }
 
     // atan t = atan c + atan((t - c) / (1 + t c)), where c is the multiple of 1/16 nearest to t.
-    private static Pair AtanOf(Pair tangent)
+    private static DoubleDouble AtanOf(DoubleDouble tangent)
     {
-        if (tangent.High > 1) { return HalfPi - AtanOf(new Pair(1) / tangent); }
+        if (tangent.High > 1) { return HalfPi - AtanOf(new DoubleDouble(1) / tangent); }
         int tableIndex = (int)Math.Round(tangent.High * TableSteps);
-        var tablePoint = new Pair(tableIndex / (double)TableSteps);
-        Pair quotient = (tangent - tablePoint) / (new Pair(1) + (tangent * tablePoint));
-        Pair result = quotient * Sum(AtanTerms, quotient * quotient, precise: 6);
+        var tablePoint = new DoubleDouble(tableIndex / (double)TableSteps);
+        DoubleDouble quotient = (tangent - tablePoint) / (new DoubleDouble(1) + (tangent * tablePoint));
+        DoubleDouble result = quotient * Sum(AtanTerms, quotient * quotient, precise: 6);
         return tableIndex == 0 ? result : Atans[tableIndex] + result;
     }
 
-    private static Pair SinOf(Pair angle) => angle * Sum(SinTerms, angle * angle, precise: 6);
+    private static DoubleDouble SinOf(DoubleDouble angle) => angle * Sum(SinTerms, angle * angle, precise: 6);
 
-    private static Pair CosOf(Pair angle) => Sum(CosTerms, angle * angle, precise: 7);
+    private static DoubleDouble CosOf(DoubleDouble angle) => Sum(CosTerms, angle * angle, precise: 7);
 
     // The square root of 1 - x^2.
-    private static Pair SqrtOneMinusSquare(double x)
+    private static DoubleDouble SqrtOneMinusSquare(double x)
     {
-        Pair square = (new Pair(1) - new Pair(x)) * (new Pair(1) + new Pair(x));
-        var root = new Pair(Math.Sqrt(square.High));
-        return root + ((square - (root * root)) / new Pair(2 * root.High));
+        DoubleDouble square = (new DoubleDouble(1) - new DoubleDouble(x)) * (new DoubleDouble(1) + new DoubleDouble(x));
+        var root = new DoubleDouble(Math.Sqrt(square.High));
+        return root + ((square - (root * root)) / new DoubleDouble(2 * root.High));
     }
 
     // Reduces the angle by a multiple of pi/2 to [-pi/4, pi/4], and returns that multiple modulo 4.
-    private static int Reduce(double angle, out Pair remainder)
+    private static int Reduce(double angle, out DoubleDouble remainder)
     {
-        remainder = new Pair(angle);
+        remainder = new DoubleDouble(angle);
         if (Math.Abs(angle) <= 0.785) { return 0; }
         unchecked
         {
@@ -283,19 +288,19 @@ public static class ExactMath
             if (zeros > 0) { high = (high << zeros) | (low >> (128 - zeros)); }
             double upper = Math.ScaleB((double)(ulong)(high >> 75), -53 - zeros);
             double lower = Math.ScaleB((double)((ulong)(high >> 22) & ((1UL << 53) - 1)), -106 - zeros);
-            remainder = Pair.FastTwoSum(upper, lower) * HalfPi;
-            if (roundsUp != double.IsNegative(angle)) { remainder = new Pair(-remainder.High, -remainder.Low); }
+            remainder = DoubleDouble.FastTwoSum(upper, lower) * HalfPi;
+            if (roundsUp != double.IsNegative(angle)) { remainder = new DoubleDouble(-remainder.High, -remainder.Low); }
             return (double.IsNegative(angle) ? -quadrant : quadrant) & 3;
         }
     }
 
     // Evaluates a polynomial by Horner's method. The terms at index `precise` and above are so small that they are
     // evaluated in plain double precision.
-    private static Pair Sum(Pair[] terms, Pair x, int precise)
+    private static DoubleDouble Sum(DoubleDouble[] terms, DoubleDouble x, int precise)
     {
         double small = terms[^1].High;
         for (int i = terms.Length - 2; i >= precise; i--) { small = (small * x.High) + terms[i].High; }
-        var sum = new Pair(small);
+        var sum = new DoubleDouble(small);
         for (int i = precise - 1; i >= 0; i--) { sum = (sum * x) + terms[i]; }
         return sum;
     }
@@ -303,43 +308,44 @@ public static class ExactMath
     // ---- Constants, computed once
 
     // Builds the coefficients of a series. Each coefficient is the previous coefficient divided by a signed integer.
-    private static Pair[] MakeCoefficients(int count, Func<int, (int Divisor, int Sign)> next)
+    private static DoubleDouble[] MakeCoefficients(int count, Func<int, (int Divisor, int Sign)> next)
     {
-        var terms = new Pair[count];
-        terms[0] = new Pair(1);
-        for (int i = 1; i < count; i++) { terms[i] = terms[i - 1] / new Pair(next(i).Divisor * next(i).Sign); }
+        var terms = new DoubleDouble[count];
+        terms[0] = new DoubleDouble(1);
+        for (int i = 1; i < count; i++) { terms[i] = terms[i - 1] / new DoubleDouble(next(i).Divisor * next(i).Sign); }
         return terms;
     }
 
-    private static Pair[] MakeAtans()
+    private static DoubleDouble[] MakeAtans()
     {
-        var atans = new Pair[TableSteps + 1];
+        var atans = new DoubleDouble[TableSteps + 1];
         for (int i = 1; i < atans.Length; i++)
         {
             // The tangent of the difference between two adjacent table entries.
-            Pair step = new Pair(TableSteps) / new Pair((TableSteps * TableSteps) + (i * (i - 1)));
+            DoubleDouble step =
+                new DoubleDouble(TableSteps) / new DoubleDouble((TableSteps * TableSteps) + (i * (i - 1)));
             atans[i] = atans[i - 1] + (step * Sum(AtanTerms, step * step, AtanTerms.Length));
         }
 
         return atans;
     }
 
-    private static Pair[] MakeLogs()
+    private static DoubleDouble[] MakeLogs()
     {
-        var logs = new Pair[(2 * TableSteps) + 1];
+        var logs = new DoubleDouble[(2 * TableSteps) + 1];
         for (int i = TableSteps + 1; i < logs.Length; i++) { logs[i] = logs[i - 1] + LogOfRatio(i, i - 1); }
         for (int i = TableSteps - 1; i >= TableSteps / 2; i--) { logs[i] = logs[i + 1] + LogOfRatio(i, i + 1); }
         return logs;
     }
 
-    private static Pair LogOfRatio(int numerator, int denominator)
+    private static DoubleDouble LogOfRatio(int numerator, int denominator)
     {
-        Pair quotient = new Pair(numerator - denominator) / new Pair(numerator + denominator);
+        DoubleDouble quotient = new DoubleDouble(numerator - denominator) / new DoubleDouble(numerator + denominator);
         return quotient * Sum(LogTerms, quotient * quotient, LogTerms.Length);
     }
 
     // Returns atan(1/n) if sign is -1, or atanh(1/n) if sign is 1, multiplied by 2^ConstantBits.
-    private static BigInteger ArcOfReciprocal(int n, int sign)
+    private static BigInteger InverseTangentOfReciprocal(int n, int sign)
     {
         BigInteger power = (BigInteger.One << (ConstantBits + 32)) / n;
         BigInteger sum = power;
@@ -360,18 +366,18 @@ public static class ExactMath
         return words;
     }
 
-    private static Pair ToPair(BigInteger constant)
+    private static DoubleDouble ToDoubleDouble(BigInteger constant)
     {
         int shift = (int)constant.GetBitLength() - 53;
         var high = (ulong)(constant >> shift);
         var low = (ulong)((constant >> (shift - 53)) & ((1UL << 53) - 1));
-        return Pair.FastTwoSum(Math.ScaleB((double)high, shift - ConstantBits), Math.ScaleB((double)low, shift - 53 - ConstantBits));
+        return DoubleDouble.FastTwoSum(Math.ScaleB((double)high, shift - ConstantBits), Math.ScaleB((double)low, shift - 53 - ConstantBits));
     }
 
     /// <summary>
     /// A double-double number: the sum of High and Low, where Low is smaller than one unit in the last place of High.
     /// </summary>
-    private readonly struct Pair(double high, double low = 0)
+    private readonly struct DoubleDouble(double high, double low = 0)
     {
         public readonly double High = high;
         public readonly double Low = low;
@@ -382,23 +388,23 @@ public static class ExactMath
         /// Returns the exact sum of two numbers. The magnitude of <paramref name="larger"/> must be at least that of
         /// <paramref name="smaller"/>.
         /// </summary>
-        public static Pair FastTwoSum(double larger, double smaller)
+        public static DoubleDouble FastTwoSum(double larger, double smaller)
         {
             double sum = larger + smaller;
             return new(sum, smaller - (sum - larger));
         }
 
-        public static Pair operator +(Pair a, Pair b)
+        public static DoubleDouble operator +(DoubleDouble a, DoubleDouble b)
         {
-            Pair high = TwoSum(a.High, b.High);
-            Pair low = TwoSum(a.Low, b.Low);
-            Pair sum = FastTwoSum(high.High, high.Low + low.High);
+            DoubleDouble high = TwoSum(a.High, b.High);
+            DoubleDouble low = TwoSum(a.Low, b.Low);
+            DoubleDouble sum = FastTwoSum(high.High, high.Low + low.High);
             return FastTwoSum(sum.High, sum.Low + low.Low);
         }
 
-        public static Pair operator -(Pair a, Pair b) => a + new Pair(-b.High, -b.Low);
+        public static DoubleDouble operator -(DoubleDouble a, DoubleDouble b) => a + new DoubleDouble(-b.High, -b.Low);
 
-        public static Pair operator *(Pair a, Pair b)
+        public static DoubleDouble operator *(DoubleDouble a, DoubleDouble b)
         {
             double product = a.High * b.High;
             (double a1, double a2) = SplitHalves(a.High);
@@ -407,17 +413,17 @@ public static class ExactMath
             return FastTwoSum(product, error + ((a.High * b.Low) + (a.Low * b.High)));
         }
 
-        public static Pair operator /(Pair a, Pair b)
+        public static DoubleDouble operator /(DoubleDouble a, DoubleDouble b)
         {
             double first = a.High / b.High;
-            Pair remainder = a - (b * new Pair(first));
+            DoubleDouble remainder = a - (b * new DoubleDouble(first));
             double second = remainder.High / b.High;
-            remainder -= b * new Pair(second);
-            Pair quotient = FastTwoSum(first, second);
-            return quotient + new Pair(remainder.High / b.High);
+            remainder -= b * new DoubleDouble(second);
+            DoubleDouble quotient = FastTwoSum(first, second);
+            return quotient + new DoubleDouble(remainder.High / b.High);
         }
 
-        private static Pair TwoSum(double a, double b)
+        private static DoubleDouble TwoSum(double a, double b)
         {
             double sum = a + b;
             double part = sum - a;

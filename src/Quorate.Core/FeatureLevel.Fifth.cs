@@ -25,7 +25,7 @@ public static partial class FeatureLevel
     public const int CountedOutages = FifthRelease;
 
     /// <summary>A leader tells its state machine which members it can reach.</summary>
-    public const int ReachNotices = FifthRelease;
+    public const int ReachabilityNotices = FifthRelease;
 
     /// <summary>
     /// The storage engine moves large values to value files, and keeps a prefix of each value in its SST files.
@@ -47,7 +47,7 @@ public static partial class FeatureLevel
     public const int DistributedStandby = FifthRelease;
 
     /// <summary>A member asks the other members whether a forced recovery has declared it lost.</summary>
-    public const int GivenUpChecks = FifthRelease;
+    public const int DeclaredLostChecks = FifthRelease;
 
     /// <summary>A member can ask another member for the data of that member's durability (safety) report.</summary>
     public const int SafetyChecks = FifthRelease;
@@ -168,7 +168,7 @@ public static partial class FeatureLevel
     /// <summary>
     /// Dead-lettered messages that cannot be forwarded immediately wait in the order in which they were dead-lettered.
     /// </summary>
-    public const int DeadLetterLines = FifthRelease;
+    public const int OrderedDeadLetters = FifthRelease;
 
     /// <summary>
     /// A channel's delivery window is enlarged if the channel consumes from a queue that is too small to buffer a burst
@@ -188,7 +188,7 @@ public static partial class FeatureLevel
     /// <summary>
     /// A grant for one virtual host does not cover another virtual host whose name has the same prefix.
     /// </summary>
-    public const int HostGrants = FifthRelease;
+    public const int VirtualHostGrants = FifthRelease;
 
     /// <summary>Permissions also apply when a message is moved indirectly, by a route, a header or a timer.</summary>
     public const int IndirectRights = FifthRelease;
@@ -196,7 +196,7 @@ public static partial class FeatureLevel
     /// <summary>
     /// A message that a transaction publishes can have a message group, a deduplication id and a delay.
     /// </summary>
-    public const int PublishTerms = FifthRelease;
+    public const int TransactionPublishOptions = FifthRelease;
 
     /// <summary>Unbinding, conditional deletes, header matching and the trace exchange behave as in RabbitMQ.</summary>
     public const int RabbitMqDetails = FifthRelease;
@@ -218,7 +218,7 @@ public static partial class FeatureLevel
     /// <summary>
     /// If several sites expire the same item, the table's stream contains only one record of the expiry.
     /// </summary>
-    public const int SingleExpiries = FifthRelease;
+    public const int DeduplicatedExpiries = FifthRelease;
 
     /// <summary>A transaction can have a condition on a whole item.</summary>
     public const int ItemConditions = FifthRelease;

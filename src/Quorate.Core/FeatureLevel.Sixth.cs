@@ -19,15 +19,15 @@ public static partial class FeatureLevel
     // Queues and Kafka.
 
     /// <summary>A consumer of <c>/v1/messages</c> receives each redelivered message in a separate batch.</summary>
-    public const int LoneRedeliveries = SixthRelease;
+    public const int UnbatchedRedeliveries = SixthRelease;
 
     /// <summary>
     /// A message that a transaction rejects counts as dead-lettered in the queues to which it is forwarded.
     /// </summary>
-    public const int RejectedLetters = SixthRelease;
+    public const int RejectionDeadLetters = SixthRelease;
 
     /// <summary>A Kafka consumer of <c>/v1/messages</c> can choose its session timeout.</summary>
-    public const int ChosenSessions = SixthRelease;
+    public const int CustomSessionTimeouts = SixthRelease;
 
     /// <summary>
     /// A Kafka batch is not appended ahead of an earlier batch that arrived before the topic existed.
@@ -40,7 +40,7 @@ public static partial class FeatureLevel
     /// The state machine can stop executing a pipeline before a blocking pop that finds no element, or before an
     /// expensive read.
     /// </summary>
-    public const int DecliningBatches = SixthRelease;
+    public const int PartialPipelines = SixthRelease;
 
     /// <summary>A transaction part that spans several slots can run as a draft.</summary>
     public const int DraftedParts = SixthRelease;

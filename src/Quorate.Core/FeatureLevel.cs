@@ -75,7 +75,7 @@ public static partial class FeatureLevel
     /// The members that serve a Redis keyspace register their subscriptions in the keyspace's log, and query each other
     /// for their connected clients.
     /// </summary>
-    public const int OneRedis = 11;
+    public const int ClusterWideRedisClients = 11;
 
     /// <summary>
     /// The cluster records the deletion of a keyspace that servers would otherwise create automatically.

@@ -27,12 +27,12 @@ public interface IClusterMachine
     /// </summary>
     /// <param name="command">The command as it was proposed.</param>
     /// <param name="members">All members, in order of id.</param>
-    /// <param name="fresh">An unused id for a new member.</param>
+    /// <param name="newMemberId">An unused id for a new member.</param>
     /// <param name="store">The leader's applied state.</param>
     /// <returns>
     /// Null if the command does not change the membership. The command is then applied like any other command.
     /// </returns>
-    MemberVerdict? ValidateMemberChange(ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store);
+    MemberVerdict? ValidateMemberChange(ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId newMemberId, IStoreReader store);
 
     /// <summary>
     /// Returns the command and membership steps that remove a member which the operator has declared lost. The usual

@@ -69,7 +69,7 @@ public interface IStandbyShards
     /// True if the dependency is satisfied on the shard's standby replica, or if the caller need not wait for the
     /// dependency, for example because the shard was deleted.
     /// </summary>
-    bool IsSatisfied(ShardId shard, ShardDependency fact);
+    bool IsSatisfied(ShardId shard, ShardDependency dependency);
 }
 
 /// <summary>
@@ -108,7 +108,7 @@ public interface IShardTransactions
     bool AreDependenciesMet(ReadOnlySpan<byte> command, IStoreReader store, IStandbyShards others);
 
     /// <summary>True if a snapshot of this shard contains the step that another shard waits for. Thread-safe.</summary>
-    bool HasStep(ShardDependency fact, IReadView view);
+    bool HasStep(ShardDependency dependency, IReadView view);
 
     /// <summary>
     /// Rejects new parts for 2 s, so that all locks are released. Does nothing if a part is already older than 2 s,

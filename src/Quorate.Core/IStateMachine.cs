@@ -177,8 +177,8 @@ public interface IStateMachine
     /// See <see cref="IClusterMachine.ValidateMemberChange"/>. Null if the machine is not an
     /// <see cref="IClusterMachine"/>.
     /// </summary>
-    MemberVerdict? ValidateMemberChange(ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store) =>
-        (this as IClusterMachine)?.ValidateMemberChange(command, members, fresh, store);
+    MemberVerdict? ValidateMemberChange(ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId newMemberId, IStoreReader store) =>
+        (this as IClusterMachine)?.ValidateMemberChange(command, members, newMemberId, store);
 
     /// <summary>
     /// The time of the machine's next timer on the shard's clock, or null if there is no timer. The value may be

@@ -110,7 +110,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     /// keyspace, or 0 if it was not converted. If the cluster's current count of lost members is higher, a recovery
     /// took place after the conversion.
     /// </summary>
-    public int LostBeforeSharding { get; init; }
+    public int LostMembersBeforeSharding { get; init; }
 
     /// <summary>True if the keyspace began with one shard, and has been split since.</summary>
     public bool IsConverted =>
@@ -124,7 +124,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
 
     /// <summary><see cref="Shards"/>, plus the child of a pending split, the sites and the volumes.</summary>
     public IEnumerable<ShardId> AllShards =>
-        Volumes.IsEmpty ? KeyShards : KeyShards.Concat(Volumes.Select(static volume => volume.Shard));
+        Volumes.IsEmpty ? NonVolumeShards : NonVolumeShards.Concat(Volumes.Select(static volume => volume.Shard));
 
     /// <summary>True if <see cref="Shard"/> is the keyspace's only shard.</summary>
     public bool HasOneShard => DataRole.IsOnlyDataShard && Volumes.IsEmpty;
@@ -144,7 +144,7 @@ public sealed record Keyspace(string Name, ShardId Shard, int Machine, Immutable
     private ShardRole FirstShardRole => HasSites ? ShardRole.Metadata
         : IsSharded ? ShardRole.Slots with { Replicas = ReplicaCountRule.AllMembers } : ShardRole.Whole;
 
-    private IEnumerable<ShardId> KeyShards =>
+    private IEnumerable<ShardId> NonVolumeShards =>
         HasSites ? Shards.Concat(Sites.Select(static site => site.Shard))
         : Splits is [.., { Stage: SplitStage.Begun } pending] ? Shards.Append(pending.Child.Shard) : Shards;
 
@@ -298,14 +298,14 @@ public sealed class KeyspaceList
     /// the cluster's users have permissions in keyspaces other than <c>default</c>. From then on it is odd while the
     /// cluster is locked, and even otherwise. Each lock and unlock operation assigns a new version.
     /// </summary>
-    public ulong LockId { get; private init; }
+    public ulong LockVersion { get; private init; }
 
     /// <summary>The limits that differ from <see cref="KeyspaceLimits.None"/>, by keyspace name.</summary>
     public ImmutableSortedDictionary<string, KeyspaceLimits> Limits { get; private init; } =
         ImmutableSortedDictionary.Create<string, KeyspaceLimits>(StringComparer.Ordinal);
 
     /// <summary>True if every keyspace rejects anonymous clients.</summary>
-    public bool IsLocked => LockId % 2 == 1;
+    public bool IsLocked => LockVersion % 2 == 1;
 
     /// <summary>The keyspaces that clients can use, sorted by name.</summary>
     public IEnumerable<Keyspace> All => _byName.Values.Where(static keyspace => !keyspace.IsRestoring);
@@ -323,10 +323,11 @@ public sealed class KeyspaceList
     public int ShardCount => _byShard.Count;
 
     /// <summary>Returns the keyspace with this name, or null if there is none or it is still being restored.</summary>
-    public Keyspace? Find(string name) => FindAny(name) is { IsRestoring: false } keyspace ? keyspace : null;
+    public Keyspace? Find(string name) =>
+        FindIncludingRestoring(name) is { IsRestoring: false } keyspace ? keyspace : null;
 
     /// <summary>Returns the keyspace with this name, even if it is still being restored, or null.</summary>
-    public Keyspace? FindAny(string name) => _byName.GetValueOrDefault(name);
+    public Keyspace? FindIncludingRestoring(string name) => _byName.GetValueOrDefault(name);
 
     /// <summary>Returns the keyspace to which a shard belongs, or null.</summary>
     public Keyspace? Find(ShardId shard) => _byShard.GetValueOrDefault(shard);
@@ -359,14 +360,14 @@ public sealed class KeyspaceList
         IEnumerable<KeyValuePair<ShardId, Keyspace>> shards = keyspace.AllShards.Select(shard => KeyValuePair.Create(shard, keyspace));
 
         // The update may remove shards: the child of a rejected split, or a removed site.
-        ShardId[] removed = [.. FindAny(keyspace.Name)?.AllShards.Except(keyspace.AllShards) ?? []];
+        ShardId[] removed = [.. FindIncludingRestoring(keyspace.Name)?.AllShards.Except(keyspace.AllShards) ?? []];
         return new(
             next, _byName.SetItem(keyspace.Name, keyspace), _byShard.RemoveRange(removed).SetItems(shards),
             _changes.With(keyspace.AllShards.Concat(removed)))
         {
             CdcKeyspaces = CdcKeyspaces,
             Limits = Limits,
-            LockId = LockId,
+            LockVersion = LockVersion,
         };
     }
 
@@ -380,23 +381,33 @@ public sealed class KeyspaceList
         {
             CdcKeyspaces = CdcKeyspaces.Remove(keyspace.Name),
             Limits = Limits.Remove(keyspace.Name),
-            LockId = LockId,
+            LockVersion = LockVersion,
         };
     }
 
     /// <summary>Returns a copy with <see cref="CdcKeyspaces"/> replaced.</summary>
     public KeyspaceList WithCdcKeyspaces(ImmutableSortedSet<string> names) =>
-        new(Next, _byName, _byShard, _changes) { CdcKeyspaces = names, LockId = LockId, Limits = Limits };
+        new(Next, _byName, _byShard, _changes) { CdcKeyspaces = names, LockVersion = LockVersion, Limits = Limits };
 
     /// <summary>
     /// Returns a copy with <see cref="Limits"/> replaced. <see cref="ChangedSince"/> does not report this change.
     /// </summary>
     public KeyspaceList WithLimits(ImmutableSortedDictionary<string, KeyspaceLimits> limits) =>
-        new(Next, _byName, _byShard, _changes) { CdcKeyspaces = CdcKeyspaces, LockId = LockId, Limits = limits };
+        new(Next, _byName, _byShard, _changes)
+        {
+            CdcKeyspaces = CdcKeyspaces,
+            LockVersion = LockVersion,
+            Limits = limits,
+        };
 
-    /// <summary>Returns a copy with <see cref="LockId"/> replaced.</summary>
-    public KeyspaceList WithLock(ulong lockId) =>
-        new(Next, _byName, _byShard, _changes) { CdcKeyspaces = CdcKeyspaces, LockId = lockId, Limits = Limits };
+    /// <summary>Returns a copy with <see cref="LockVersion"/> replaced.</summary>
+    public KeyspaceList WithLock(ulong lockVersion) =>
+        new(Next, _byName, _byShard, _changes)
+        {
+            CdcKeyspaces = CdcKeyspaces,
+            LockVersion = lockVersion,
+            Limits = Limits,
+        };
 
     /// <summary>
     /// Returns the shards that have changed since an earlier version from which this list was derived, so that the

@@ -43,7 +43,7 @@ public readonly record struct Placement(ReplicaId Replica, NodeId Node, ReplicaR
     /// <summary>Decodes the output of <see cref="WriteAll"/>.</summary>
     public static ImmutableArray<Placement> ReadAll(ref ByteReader reader)
     {
-        ImmutableArray<Placement>.Builder placements = ImmutableArray.CreateBuilder<Placement>(reader.Count(reader.Remaining / EncodedBytes));
+        ImmutableArray<Placement>.Builder placements = ImmutableArray.CreateBuilder<Placement>(reader.ReadCount(reader.Remaining / EncodedBytes));
         while (placements.Count < placements.Capacity) { placements.Add(new(new(reader.U64()), new(reader.U64()), (ReplicaRole)reader.U8())); }
         return placements.MoveToImmutable();
     }
@@ -171,7 +171,7 @@ public sealed record ShardPlacements(ShardId Shard, ImmutableArray<Placement> De
     /// list. Replicas that were assigned after the group was created may have no data, so they do not count toward the
     /// group's quorum.
     /// </summary>
-    public ImmutableArray<Placement> UnreportedVoters(KeyspaceList keyspaces)
+    public ImmutableArray<Placement> InitialVotersIfUnreported(KeyspaceList keyspaces)
     {
         ArgumentNullException.ThrowIfNull(keyspaces);
         ImmutableArray<ReplicaLocation> initial = Members.IsEmpty ? keyspaces.Find(Shard)?.VotersOf(Shard) ?? [] : [];
@@ -348,7 +348,7 @@ public sealed class PlacementTable
     /// True if a site that belongs to the region may be placed on the member. If the region has no full members, any
     /// member qualifies.
     /// </summary>
-    public bool RegionAdmits(string region, NodeId member) =>
+    public bool RegionAllows(string region, NodeId member) =>
         TraitsOf(member).IsInRegion(region)
             || !Traits.Values.Any(other => !other.IsStandby && other.IsInRegion(region));
 
@@ -370,7 +370,7 @@ public sealed class PlacementTable
         // A site with a region may share a member with another site. Otherwise two sites that are each in the other's
         // region could not swap members.
         return role.Region is { Length: > 0 } region
-            ? mayLeaveRegion ? RegionAdmits(region, member) : TraitsOf(member).IsInRegion(region)
+            ? mayLeaveRegion ? RegionAllows(region, member) : TraitsOf(member).IsInRegion(region)
             : !MembersOfOtherSites(keyspaces.Find(shard)!, shard).Contains(member);
     }
 

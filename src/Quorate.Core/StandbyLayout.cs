@@ -53,6 +53,6 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     /// <summary>
     /// True if the member is assigned a replica of the shard, and is not the target of a move in progress.
     /// </summary>
-    public bool IsEstablishedOn(
+    public bool HasStableAssignment(
         NodeId member, ShardId shard) => AssignedMembersOf(shard).Take(ReplicationFactorOf(shard)).Contains(member);
 }

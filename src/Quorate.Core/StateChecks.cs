@@ -23,7 +23,7 @@ public readonly record struct StateReport(ReplicaId Replica, int Generation, ulo
     }
 
     /// <summary>Decodes the output of <see cref="Write"/>.</summary>
-    public static StateReport Read(ref ByteReader reader) => new(new(reader.U64()), reader.Count(int.MaxValue), reader.U64());
+    public static StateReport Read(ref ByteReader reader) => new(new(reader.U64()), reader.ReadCount(int.MaxValue), reader.U64());
 }
 
 /// <summary>
@@ -92,10 +92,10 @@ public sealed record StateCheck(LogIndex At, int Format, ImmutableArray<ReplicaI
         var reader = new ByteReader(record);
         byte format = reader.U8();
         var at = new LogIndex(reader.VarUInt());
-        int hashFormat = reader.Count(int.MaxValue);
-        var voters = new ReplicaId[reader.Count(reader.Remaining / 8)];
+        int hashFormat = reader.ReadCount(int.MaxValue);
+        var voters = new ReplicaId[reader.ReadCount(reader.Remaining / 8)];
         for (int i = 0; i < voters.Length; i++) { voters[i] = new(reader.U64()); }
-        var reports = new StateReport[reader.Count(reader.Remaining / StateReport.MinBytes)];
+        var reports = new StateReport[reader.ReadCount(reader.Remaining / StateReport.MinBytes)];
         for (int i = 0; i < reports.Length; i++) { reports[i] = StateReport.Read(ref reader); }
         return reader.AtEnd && format == RecordFormat ? new(at, hashFormat, [.. voters], [.. reports]) : null;
     }

@@ -62,6 +62,6 @@ public interface IVolumeMachine : IStateMachine
     /// </summary>
     /// <param name="leaving">The replica. The applied state includes its demotion.</param>
     /// <param name="voters">The voters.</param>
-    /// <param name="isHeard">Returns true for a replica that the leader can reach.</param>
-    bool CanRemoveReplica(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard);
+    /// <param name="isReachable">Returns true for a replica that the leader can reach.</param>
+    bool CanRemoveReplica(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isReachable);
 }

@@ -48,7 +48,7 @@ public static class DoorThread
 
     // The maximum number of loop iterations per call of RunClaimedWork, so that busy clients cannot occupy the thread
     // indefinitely.
-    private const int MaxTurns = 16;
+    private const int MaxInlineIterations = 16;
 
     /// <summary>
     /// True while the protocol server has more requests ready to submit. The thread then does not start an iteration of
@@ -118,12 +118,12 @@ public static class DoorThread
             {
                 WakeDeferred(); // The system loop's fsync and replies must not wait for an iteration of a data loop.
                 _claimedLoop = null;
-                if (turns++ < MaxTurns) { loop.RunInline(); }
+                if (turns++ < MaxInlineIterations) { loop.RunInline(); }
                 else { loop.CancelInline(); }
             }
             else if (_deferredLoops?.TryDequeue(out NodeLoop? dataLoop) == true)
             {
-                if (dataLoop.Inbox.ClaimOrWake(mayInline: turns++ < MaxTurns)) { dataLoop.RunInline(); }
+                if (dataLoop.Inbox.ClaimOrWake(mayInline: turns++ < MaxInlineIterations)) { dataLoop.RunInline(); }
             }
             else if (_claimedSync is { } log)
             {

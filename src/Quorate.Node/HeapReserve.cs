@@ -16,7 +16,7 @@ internal static class HeapReserve
 
     // The minimum headroom. Requests, flushes and compactions of large values can allocate this much between two
     // checks. Each iteration of an event loop calls CollectIfNeeded.
-    private const long MinReserve = 32L << 20;
+    private const long MinHeadroomBytes = 32L << 20;
 
     private static long _nextCheck = long.MaxValue; // The total of allocated bytes at which the next check is due.
     private static long _committedAfterGc; // The committed bytes after the last forced collection.
@@ -41,8 +41,8 @@ internal static class HeapReserve
 
         // The headroom is at most half of the memory that the last forced collection left free. Otherwise a nearly full
         // heap would be collected at every check.
-        long reserve = Math.Min(Math.Max(limit / 10, MinReserve), (limit - _committedAfterGc) / 2);
-        if (lastGc.TotalCommittedBytes + growth > limit - reserve)
+        long headroom = Math.Min(Math.Max(limit / 10, MinHeadroomBytes), (limit - _committedAfterGc) / 2);
+        if (lastGc.TotalCommittedBytes + growth > limit - headroom)
         {
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
             _committedAfterGc = GC.GetGCMemoryInfo().TotalCommittedBytes;

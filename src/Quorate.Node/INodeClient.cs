@@ -76,7 +76,7 @@ public interface INodeClient
     DateTimeOffset AgreedTime => Time.GetUtcNow();
 
     /// <inheritdoc cref="AgreedClock.MajorityReachedTime"/>
-    DateTimeOffset ReachedTime => AgreedTime;
+    DateTimeOffset MajorityReachedTime => AgreedTime;
 
     /// <summary>How far this member's wall clock is ahead of <see cref="AgreedTime"/>.</summary>
     TimeSpan ClockOffset => default;
@@ -241,7 +241,7 @@ public interface INodeClient
     bool CanServe(ShardId shard) => StatusOf(shard) is not null;
 
     /// <inheritdoc cref="NodeCore.AccessOf"/>
-    AccessVersion? AccessMarkOf(ShardId shard) => null;
+    AccessVersion? AccessVersionOf(ShardId shard) => null;
 
     /// <summary>
     /// Returns the members that have a replica of the shard, as far as this node knows. Voters come first, starting
@@ -315,7 +315,7 @@ public interface INodeClient
     /// <summary>
     /// Adds a volume, which may be erasure-coded, to a keyspace; see <see cref="NodeCore.AddVolume"/>.
     /// </summary>
-    ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) => new(RequestOutcome.NoShard);
+    ValueTask<RequestOutcome> AddVolumeAsync(Keyspace keyspace, bool isCoded) => new(RequestOutcome.NoShard);
 
     /// <summary>
     /// Replaces a site, which is one of the Raft groups of a multi-primary keyspace. The operation drops the site's

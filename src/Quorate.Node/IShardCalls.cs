@@ -40,13 +40,13 @@ public interface IShardCalls
     /// The result, in the same form as for a proposal. Null if this node now serves the shard itself, in which case the
     /// request was not executed.
     /// </returns>
-    ValueTask<ProposeResult?> CallShardAsync(ShardRequest question, CancellationToken cancellationToken = default);
+    ValueTask<ProposeResult?> CallShardAsync(ShardRequest request, CancellationToken cancellationToken = default);
 
     /// <summary>Sends the request to one particular member, without retries.</summary>
     /// <returns>
     /// The result. The outcome is <see cref="RequestOutcome.NoShard"/> if the member is unreachable or does not serve
     /// the shard, in which case the request was not executed.
     /// </returns>
-    ValueTask<ProposeResult> CallMemberAsync(NodeId member, ShardRequest question, CancellationToken stop) =>
+    ValueTask<ProposeResult> CallMemberAsync(NodeId member, ShardRequest request, CancellationToken stop) =>
         new(new ProposeResult(RequestOutcome.NoShard, default));
 }

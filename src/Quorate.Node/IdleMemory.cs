@@ -31,9 +31,9 @@ internal sealed class IdleMemory : IDisposable
         // the block cache has freed.
         if (ServerMemory.IsLow) { Libc.TrimHeap(); }
         TimeSpan cpuTime = Environment.CpuUsage.TotalTime;
-        IdleStep step = _schedule.Next(cpuTime, _node.Requests, _node.QuiescentReleases, _node.UnflushedBytes);
-        if (step == IdleStep.FreeBuffers) { _node.FreeBuffers(); }
-        if (step != IdleStep.Collect) { return; }
+        IdleAction step = _schedule.Next(cpuTime, _node.Requests, _node.IdleCloseCount, _node.UnflushedBytes);
+        if (step == IdleAction.FreeBuffers) { _node.FreeBuffers(); }
+        if (step != IdleAction.Collect) { return; }
         if (GC.GetTotalMemory(forceFullCollection: false) <= MaxHeapBytes)
         {
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);

@@ -1,7 +1,7 @@
 namespace Quorate.Node;
 
 /// <summary>The action that <see cref="IdleMemory"/> takes after its check, which runs once a second.</summary>
-internal enum IdleStep
+internal enum IdleAction
 {
     /// <summary>No action.</summary>
     None,
@@ -62,7 +62,7 @@ internal sealed class IdleSchedule
     /// The number of times that quiesced shards have released their memory since the process started.
     /// </param>
     /// <param name="unflushed">The bytes of all memtables.</param>
-    public IdleStep Next(TimeSpan cpuTime, long requests, long releases, long unflushed)
+    public IdleAction Next(TimeSpan cpuTime, long requests, long releases, long unflushed)
     {
         // If a flush has shrunk the memtables, this second's writes are unknown, so the previous value is kept.
         if (unflushed >= _unflushed) { _isWriting = unflushed - _unflushed > MaxWrittenBytes; }
@@ -72,17 +72,21 @@ internal sealed class IdleSchedule
         bool haveShardsReleased = releases == _releases && releases >= _releasesAtCollection + MinReleasedShards;
         (_cpuTime, _requests, _releases, _unflushed) = (cpuTime, requests, releases, unflushed);
         _peakUnflushed = Math.Max(_peakUnflushed, unflushed);
-        if (_idleSeconds == 0) { return IdleStep.None; }
+        if (_idleSeconds == 0) { return IdleAction.None; }
 
         // A flush frees memory, but the resident size of the process does not shrink. A light write load also causes
         // flushes, and a collection must not pause that load, so the collection waits until the writes have stopped.
         bool hasFlushed = _peakUnflushed - unflushed >= MinFlushedBytes;
-        if (_idleSeconds == 1) { return IdleStep.FreeBuffers; }
-        if (haveShardsReleased || (hasFlushed && _secondsWithoutWrites >= 2) || HasGrown()) { return IdleStep.Collect; }
-        return hasFlushed && _secondsWithoutWrites == 1 ? IdleStep.FreeBuffers : IdleStep.None;
+        if (_idleSeconds == 1) { return IdleAction.FreeBuffers; }
+        if (haveShardsReleased || (hasFlushed && _secondsWithoutWrites >= 2) || HasGrown())
+        {
+            return IdleAction.Collect;
+        }
+
+        return hasFlushed && _secondsWithoutWrites == 1 ? IdleAction.FreeBuffers : IdleAction.None;
     }
 
-    /// <summary>Records that the action <see cref="IdleStep.Collect"/> has completed.</summary>
+    /// <summary>Records that the action <see cref="IdleAction.Collect"/> has completed.</summary>
     public void OnCollected() =>
         (_residentAfterCollection, _releasesAtCollection, _peakUnflushed) = (_residentBytes(), _releases, _unflushed);
 

@@ -16,7 +16,7 @@ public sealed partial class NodeRuntime
     /// </summary>
     /// <param name="options">The node's settings.</param>
     /// <param name="log">Receives the node's log messages.</param>
-    /// <param name="surroundings">Replacements for system dependencies in tests, or null for the real system.</param>
+    /// <param name="environment">Replacements for system dependencies in tests, or null for the real system.</param>
     /// <param name="directoryLock">
     /// The directory's lock, if the caller has already taken it. The node then owns the lock. If this argument is null,
     /// the node takes the lock itself.
@@ -30,13 +30,13 @@ public sealed partial class NodeRuntime
     /// <exception cref="DiskException">A disk operation failed.</exception>
     /// <exception cref="IOException">The node cannot listen on the peer port.</exception>
     public static NodeRuntime Start(
-        NodeRuntimeOptions options, INodeLog log, NodeEnvironment? surroundings = null,
+        NodeRuntimeOptions options, INodeLog log, NodeEnvironment? environment = null,
         DataDirectoryLock? directoryLock = null)
     {
         string[] problems = [.. options.Problems()];
         if (problems.Length > 0) { throw new ArgumentException(string.Join(Environment.NewLine, problems), nameof(options)); }
 
-        var node = new NodeRuntime(options, log, surroundings ?? new NodeEnvironment(), directoryLock);
+        var node = new NodeRuntime(options, log, environment ?? new NodeEnvironment(), directoryLock);
         node.StartThreads();
         return node;
     }

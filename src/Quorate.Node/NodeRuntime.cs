@@ -70,27 +70,27 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     private int _isFailing;
     private volatile bool _isStopping;
 
-    private NodeRuntime(NodeRuntimeOptions options, INodeLog log, NodeEnvironment surroundings, DataDirectoryLock? directoryLock)
+    private NodeRuntime(NodeRuntimeOptions options, INodeLog log, NodeEnvironment environment, DataDirectoryLock? directoryLock)
     {
         _options = options;
         _log = log;
-        _environment = surroundings;
-        Supervisor = new(log, surroundings.Time);
+        _environment = environment;
+        Supervisor = new(log, environment.Time);
 
         var disk = new RealFileSystem(options.DataDirectory);
         _lock = directoryLock ?? DataDirectoryLock.Acquire(disk.Root);
         try
         {
-            _loops = new NodeLoops(options, log, surroundings, Fail);
+            _loops = new NodeLoops(options, log, environment, Fail);
             var self = PeerIdentity.New(options.Node.Cluster, options.Node.Node);
-            _network = new PeerNetwork(self, options.Peer, _loops, log, surroundings.Time);
+            _network = new PeerNetwork(self, options.Peer, _loops, log, environment.Time);
             try
             {
                 // The session ID identifies this incarnation of the process when commands are deduplicated. The ID in
                 // `self` also identifies the incarnation, but the peer handshake reveals that ID, so the session ID is
                 // a separate random number.
                 _core = NodeCore.Open(
-                    ApplyEncryption(surroundings.Files?.Invoke(disk.Root) ?? disk),
+                    ApplyEncryption(environment.Files?.Invoke(disk.Root) ?? disk),
                     WithDiskCallbacks(options.Node) with
                     {
                         RunInParallel = RunInParallel,
@@ -111,10 +111,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         }
 
         _limiter = new JobRateLimiter(options.SyncTarget, _syncLatency, CompactionPressure);
-        _sync = new SyncThread(_wal, new(options.Node), _syncLatency, _limiter, Persisted, Fail);
+        _sync = new SyncThread(_wal, new(options.Node), _syncLatency, _limiter, OnPersisted, Fail);
         _jobs = new JobThreads(options.JobThreads, _loops.JobDone, _limiter);
         Func<DiskSpace> measure =
-            surroundings.Space ?? (() => disk.Reserve.Refill(disk.GetDiskSpace(), options.ReserveBytes));
+            environment.Space ?? (() => disk.Reserve.Refill(disk.GetDiskSpace(), options.ReserveBytes));
         _space = new SpaceMonitor(
             options.ReserveBytes, measure, log, isNearlyFull => Post(core => core.DiskNearlyFull = isNearlyFull))
         {
@@ -144,30 +144,30 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
     // A busy write-ahead log keeps about ten segments, which must not fill a small disk, so the default segment size is
     // capped at 1/64 of the disk. A segment size other than the default is not changed.
-    private static WalOptions FitSegmentsToDisk(WalOptions log, RealFileSystem disk)
+    private static WalOptions FitSegmentsToDisk(WalOptions walOptions, RealFileSystem disk)
     {
         const long MiB = 1024 * 1024;
         try
         {
-            long total = log.SegmentBytes == new WalOptions().SegmentBytes ? disk.GetDiskSpace().TotalBytes : 0;
-            long bytes = Math.Min(log.SegmentBytes, Math.Max(1, total / 64 / MiB) * MiB);
-            return total == 0 ? log : log with { SegmentBytes = (int)bytes };
+            long total = walOptions.SegmentBytes == new WalOptions().SegmentBytes ? disk.GetDiskSpace().TotalBytes : 0;
+            long bytes = Math.Min(walOptions.SegmentBytes, Math.Max(1, total / 64 / MiB) * MiB);
+            return total == 0 ? walOptions : walOptions with { SegmentBytes = (int)bytes };
         }
         catch (DiskException)
         {
-            return log; // SpaceMonitor reports the failure.
+            return walOptions; // SpaceMonitor reports the failure.
         }
     }
 
     // Called when the process is out of file descriptors. Pauses briefly, and returns true if the caller should try
     // again to open the file. The calling log thread or event loop stalls meanwhile, and the node reports that stall in
     // the same way as a slow disk.
-    private bool WaitForDescriptor(DiskException refusal)
+    private bool WaitForDescriptor(DiskException error)
     {
         if (_descriptorLogLimiter.MayWrite("wait", out _))
         {
             _log.Write(
-                LogSeverity.Error, "out-of-file-descriptors", new LogField("reason", refusal.Message),
+                LogSeverity.Error, "out-of-file-descriptors", new LogField("reason", error.Message),
                 new LogField("effect", "requests wait until files are closed or the limit of open files is raised"));
         }
 
@@ -181,7 +181,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     {
         DefersQuarantine = !Platform.RenamesOpenDirectories,
         HasSpaceForDefault = () => _space.HasSpaceForDefault,
-        VolumeFiles = files => new GuardedFileSystem(files, bytes => _space.Admits(bytes), () => _space.AdmitsFile()),
+        VolumeFiles =
+            files => new GuardedFileSystem(files, bytes => _space.AdmitsWrite(bytes), () => _space.AdmitsFile()),
         Placement = node.Placement is { DiskSpace: null } placement
             ? placement with { DiskSpace = () => (_space.TotalBytes, _space.UsableBytes) }
             : node.Placement,
@@ -228,7 +229,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     }
 
     /// <inheritdoc/>
-    public DateTimeOffset ReachedTime => DateTimeOffset.FromUnixTimeMilliseconds(_core.Clock.MajorityReachedTime);
+    public DateTimeOffset MajorityReachedTime =>
+        DateTimeOffset.FromUnixTimeMilliseconds(_core.Clock.MajorityReachedTime);
 
     /// <inheritdoc/>
     public TimeSpan ClockOffset => TimeSpan.FromMilliseconds(_core.Clock.Offset);
@@ -297,14 +299,14 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
 
     /// <inheritdoc cref="NodeCore.YieldToSurvivors"/>
     /// <exception cref="OperationCanceledException">The node stopped before the call ran.</exception>
-    public Task YieldToTakeoverAsync(NodeId by, ImmutableArray<NodeId> members) => CallSystemLoopAsync(core =>
+    public Task YieldToSurvivorsAsync(NodeId by, ImmutableArray<NodeId> members) => CallSystemLoopAsync(core =>
     {
         core.YieldToSurvivors(by, members);
         return true;
     });
 
     /// <inheritdoc cref="NodeCore.IsCampaignBlocked"/>
-    public bool IsHeldBack => _core.IsCampaignBlocked;
+    public bool IsCampaignBlocked => _core.IsCampaignBlocked;
 
     /// <inheritdoc cref="NodeCore.AwaitsTakeoverCheck"/>
     public bool AwaitsStandby => _core.AwaitsTakeoverCheck;
@@ -395,7 +397,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public bool CanServe(ShardId shard) => _core.CanServe(shard);
 
     /// <inheritdoc/>
-    public AccessVersion? AccessMarkOf(ShardId shard) => _core.AccessOf(shard);
+    public AccessVersion? AccessVersionOf(ShardId shard) => _core.AccessOf(shard);
 
     /// <inheritdoc/>
     public IReadOnlyList<NodeId> NodesHosting(ShardId shard) => _core.NodesHosting(shard);
@@ -436,8 +438,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public INodeVolumes Volumes => _core.Volumes;
 
     /// <inheritdoc/>
-    public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) =>
-        ChangeMapAsync((core, completed) => core.AddVolume(seen, isCoded, IsConnectedTo, completed));
+    public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace keyspace, bool isCoded) =>
+        ChangeMapAsync((core, completed) => core.AddVolume(keyspace, isCoded, IsConnectedTo, completed));
 
     /// <inheritdoc/>
     public ValueTask<RequestOutcome> MoveReplicaAsync(PlacementChange.Move move) =>
@@ -529,10 +531,10 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// </summary>
     public bool TimesAllRequests
     {
-        get => _loops.System.Context.Times.TimesAllRequests;
+        get => _loops.System.Context.Times.RecordsAllRequests;
         set
         {
-            foreach (NodeLoop loop in _loops.All) { loop.Context.Times.TimesAllRequests = value; }
+            foreach (NodeLoop loop in _loops.All) { loop.Context.Times.RecordsAllRequests = value; }
         }
     }
 
@@ -599,7 +601,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     /// <summary>
     /// The number of times that a sleeping (quiesced) replica has closed its files to release memory.
     /// </summary>
-    internal long QuiescentReleases => _core.IdleCloseCount;
+    internal long IdleCloseCount => _core.IdleCloseCount;
 
     /// <summary>The number of proposals and reads that have been submitted to the event loops.</summary>
     internal long Requests => _loops.All.Sum(static loop => loop.Inbox.Requests);
@@ -667,7 +669,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         return request.Task;
     }
 
-    private void Persisted(List<LogBatch> batches)
+    private void OnPersisted(List<LogBatch> batches)
     {
         foreach (LogBatch batch in batches) { _space.RecordLogWrite(batch.Records.Bytes); }
         _loops.Persisted(batches);

@@ -34,7 +34,7 @@ public sealed record NodeRuntimeOptions
     /// cluster's metadata and the keyspace <c>default</c>. Default: half of the processors, from 2 to 8, but fewer if
     /// memory is short.
     /// </summary>
-    public int JobThreads { get; init; } = ServerThreads.Jobs;
+    public int JobThreads { get; init; } = ServerThreads.JobThreadCount;
 
     /// <summary>
     /// Compactions are throttled while the mean fsync latency of the write-ahead log exceeds this target. Default: 10

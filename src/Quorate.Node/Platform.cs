@@ -38,7 +38,7 @@ internal static class Platform
     /// <summary>
     /// The constants of the C library. On Windows this returns the Linux constants, which match no Windows error code.
     /// </summary>
-    public static UnixNumbers Numbers => OperatingSystem.IsMacOS() ? UnixNumbers.MacOS : UnixNumbers.Linux;
+    public static UnixConstants Constants => OperatingSystem.IsMacOS() ? UnixConstants.MacOS : UnixConstants.Linux;
 
     /// <summary>True if Linux-specific system calls are used.</summary>
     public static bool UsesLinuxCalls => IsLinux && !Mode.IsPortable;
@@ -70,7 +70,7 @@ internal static class Platform
     public static bool HasFullSync => OperatingSystem.IsMacOS();
 
     /// <summary>True if statx is available, and struct statvfs has Linux's layout.</summary>
-    public static bool HasInodes => UsesLinuxCalls;
+    public static bool HasLinuxStatCalls => UsesLinuxCalls;
 
     /// <summary>True if /proc/self is available.</summary>
     public static bool HasProcFiles => UsesLinuxCalls;
@@ -141,10 +141,10 @@ internal static class Platform
 }
 
 /// <summary>The constants that differ between Linux and macOS. A test compares them with Go's tables.</summary>
-internal sealed class UnixNumbers
+internal sealed class UnixConstants
 {
     /// <summary>The constants of Linux, on x64 and Arm.</summary>
-    public static readonly UnixNumbers Linux = new()
+    public static readonly UnixConstants Linux = new()
     {
         WouldBlock = 11,
         NotEmpty = 39,
@@ -160,7 +160,7 @@ internal sealed class UnixNumbers
     };
 
     /// <summary>The constants of macOS.</summary>
-    public static readonly UnixNumbers MacOS = new()
+    public static readonly UnixConstants MacOS = new()
     {
         WouldBlock = 35,
         NotEmpty = 66,

@@ -26,10 +26,10 @@ namespace Quorate.Node;
 public sealed record RequestTimes(LogIndex Entry, long Submitted, long Dequeued, long Appended, long Synced, long Committed, long Done)
 {
     /// <summary>The latency threshold for a slow request: ten times the worst-case latency on a fast disk.</summary>
-    public static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(100);
+    public static readonly TimeSpan SlowThreshold = TimeSpan.FromMilliseconds(100);
 
-    /// <summary><see cref="Slow"/> in <see cref="Stopwatch"/> ticks.</summary>
-    internal static readonly long SlowTicks = (long)(Slow.TotalSeconds * Stopwatch.Frequency);
+    /// <summary><see cref="SlowThreshold"/> in <see cref="Stopwatch"/> ticks.</summary>
+    internal static readonly long SlowThresholdTicks = (long)(SlowThreshold.TotalSeconds * Stopwatch.Frequency);
 
     /// <summary>The time that the request spent in the event loop's inbox.</summary>
     public TimeSpan Queue => Stopwatch.GetElapsedTime(Submitted, Dequeued);

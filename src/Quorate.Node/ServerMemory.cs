@@ -13,7 +13,7 @@ internal static class ServerMemory
 {
     private const long OverheadBytes = 56L * 1024 * 1024; // Code, stacks, buffers, and the allocator's free lists.
 
-    private static long _trimAbove = long.MaxValue;
+    private static long _lowMemoryThreshold = long.MaxValue;
 
     /// <summary>The memory that the runtime may use, read before <see cref="Prepare"/> lowers the heap limit.</summary>
     public static long Available { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
@@ -22,7 +22,7 @@ internal static class ServerMemory
     /// True if <see cref="Prepare"/> has set a heap limit, and the process uses more than three quarters of its
     /// container's memory.
     /// </summary>
-    public static bool IsLow => _trimAbove != long.MaxValue && Environment.WorkingSet > _trimAbove;
+    public static bool IsLow => _lowMemoryThreshold != long.MaxValue && Environment.WorkingSet > _lowMemoryThreshold;
 
     /// <summary>The maximum total size of one peer's frames that wait for the event loops.</summary>
     public static int PeerFrameBudget => (int)Math.Clamp(Available / 32, 64 * 1024 * 1024, 256 * 1024 * 1024);
@@ -41,9 +41,9 @@ internal static class ServerMemory
         HeapReserve.Enable();
         GCMemoryInfo memory = GC.GetGCMemoryInfo();
         long total = memory.HighMemoryLoadThresholdBytes / 9 * 10; // The threshold is nine tenths of the total memory.
-        if (HeapBytes(total, memory.TotalAvailableMemoryBytes, offHeapBytes) is not { } heap) { return; }
-        _trimAbove = total / 4 * 3;
-        if (Platform.UsesLinuxCalls) { Files.Libc.KeepHeapSmall(); }
+        if (ComputeHeapLimit(total, memory.TotalAvailableMemoryBytes, offHeapBytes) is not { } heap) { return; }
+        _lowMemoryThreshold = total / 4 * 3;
+        if (Platform.UsesLinuxCalls) { Files.Libc.LimitMallocRetention(); }
         AppContext.SetData("GCHeapHardLimit", (ulong)heap);
         try
         {
@@ -61,7 +61,7 @@ internal static class ServerMemory
     /// The current heap limit. Outside a container, the limit equals the total memory.
     /// </param>
     /// <param name="offHeapBytes">The maximum bytes that are allocated outside the heap.</param>
-    public static long? HeapBytes(long total, long currentLimit, long offHeapBytes)
+    public static long? ComputeHeapLimit(long total, long currentLimit, long offHeapBytes)
     {
         long remaining = Math.Max(total / 2, total - offHeapBytes - OverheadBytes);
         return currentLimit < total / 10 * 9 && remaining < currentLimit ? remaining : null;

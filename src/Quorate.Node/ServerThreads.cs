@@ -12,7 +12,7 @@ internal static class ServerThreads
     /// The number of threads per processor that may wait for the disk at once. This number applies separately to the
     /// socket threads and to the thread pool. In benchmarks, more threads did not make reads faster.
     /// </summary>
-    public const int PerCore = 8;
+    public const int ThreadsPerCore = 8;
 
     private const int MinSharedThreads = 8; // For the sockets and the pool together, in addition to FixedThreads.
     private const int MinJobs = 2;
@@ -31,16 +31,16 @@ internal static class ServerThreads
     /// The number of threads for flushes and compactions, excluding the thread that is reserved for the cluster's
     /// metadata and the keyspace <c>default</c>.
     /// </summary>
-    public static int Jobs { get; } = JobsFor(Cores, ServerMemory.Available);
+    public static int JobThreadCount { get; } = DefaultJobThreadCount(Cores, ServerMemory.Available);
 
     // The threads outside the socket groups and the pool: event loops, the log, jobs and the links to four members; the
     // runtime's timers, sockets and signals; and password verification.
-    private static int FixedThreads => 24 + Cores + (Jobs - MinJobs) + LoopsFor(Cores) - 1;
+    private static int FixedThreads => 24 + Cores + (JobThreadCount - MinJobs) + DefaultLoopCount(Cores) - 1;
 
     /// <summary>
     /// The maximum number of threads in one socket group, a pool of threads that serves client sockets.
     /// </summary>
-    public static int MaxSocketThreads { get; private set; } = PerCore * Cores;
+    public static int MaxSocketThreads { get; private set; } = ThreadsPerCore * Cores;
 
     /// <summary>
     /// True if the system allows enough threads for a second socket group, so that the keyspace <c>default</c> can have
@@ -49,7 +49,7 @@ internal static class ServerThreads
     public static bool AllowsTwoSocketGroups { get; private set; } = true;
 
     // This limit is higher than normal operation needs, so that a hanging disk does not quickly block the whole pool.
-    private static int MaxPoolThreads => Math.Max(64, 2 * PerCore * Cores);
+    private static int MaxPoolThreads => Math.Max(64, 2 * ThreadsPerCore * Cores);
 
     /// <summary>
     /// Tests how many threads the system allows, and sets the limits for the sockets and the thread pool. The limits
@@ -74,7 +74,7 @@ internal static class ServerThreads
         // block all other requests.
         ThreadPool.GetMinThreads(out _, out int minIoThreads);
         ThreadPool.GetMaxThreads(out _, out int maxIoThreads);
-        ThreadPool.SetMinThreads(Math.Min(PerCore * Cores, poolThreads), minIoThreads);
+        ThreadPool.SetMinThreads(Math.Min(ThreadsPerCore * Cores, poolThreads), minIoThreads);
         ThreadPool.SetMaxThreads(poolThreads, maxIoThreads);
     }
 
@@ -112,12 +112,12 @@ internal static class ServerThreads
     /// Returns the default number of event loops: one loop with fewer than four processors, and otherwise one loop plus
     /// one for every two processors, up to nine loops in total.
     /// </summary>
-    public static int LoopsFor(int processors) => processors < 4 ? 1 : 1 + Math.Min(8, processors / 2);
+    public static int DefaultLoopCount(int processors) => processors < 4 ? 1 : 1 + Math.Min(8, processors / 2);
 
     /// <summary>
     /// Returns the number of job threads: half of the processors, from 2 to 8, but fewer if memory is short.
     /// </summary>
-    public static int JobsFor(int processors, long memoryBytes) =>
+    public static int DefaultJobThreadCount(int processors, long memoryBytes) =>
         (int)Math.Clamp(Math.Min(processors / 2, memoryBytes / MemoryPerJob), MinJobs, MaxJobs);
 
     /// <summary>Divides the allowed threads between the sockets and the thread pool.</summary>
@@ -131,7 +131,7 @@ internal static class ServerThreads
                 $"the system allows only {allowed} more threads, and a server needs {FixedThreads + MinSharedThreads}; "
                 + $"{RaiseLimitHint}");
         }
-        int socketThreads = Math.Min(PerCore * Cores, left / 3);
+        int socketThreads = Math.Min(ThreadsPerCore * Cores, left / 3);
         return (socketThreads, Math.Min(MaxPoolThreads, left - socketThreads));
     }
 

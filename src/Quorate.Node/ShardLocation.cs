@@ -87,7 +87,7 @@ public static class ShardLocation
     /// catching up sees old maps first, and a new member sees maps that do not list it.
     /// </summary>
     /// <returns>Null if the map cannot be read at that level.</returns>
-    public static async ValueTask<bool?> ConfirmRemoteAsync(this INodeClient node, ShardId shard, ReadLevel level, CancellationToken stop)
+    public static async ValueTask<bool?> ConfirmPlacedRemotelyAsync(this INodeClient node, ShardId shard, ReadLevel level, CancellationToken stop)
     {
         if (!node.IsPlacedRemotely(shard)) { return false; }
         using IReadView? view = (await node.ReadAsync(node.ClusterShard, level, stop).ConfigureAwait(false)).View;

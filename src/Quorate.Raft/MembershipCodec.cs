@@ -44,7 +44,7 @@ public static class MembershipCodec
         var reader = new ByteReader(payload);
         byte version = reader.U8();
         byte transition = reader.U8();
-        int count = reader.Count(MaxMembers);
+        int count = reader.ReadCount(MaxMembers);
         if (version != Version || transition > (byte)JointTransition.Forced) { return false; }
         if (count > reader.Remaining / 2) { return false; }
         ImmutableArray<(MembershipStep, ReplicaId)>.Builder steps = ImmutableArray.CreateBuilder<(MembershipStep, ReplicaId)>(count);
@@ -104,7 +104,7 @@ public static class MembershipCodec
     private static bool TryDecodeIds(ref ByteReader reader, out ImmutableArray<ReplicaId> ids)
     {
         ids = [];
-        int count = Math.Min(reader.Count(MaxMembers), reader.Remaining + 1);
+        int count = Math.Min(reader.ReadCount(MaxMembers), reader.Remaining + 1);
         ImmutableArray<ReplicaId>.Builder builder = ImmutableArray.CreateBuilder<ReplicaId>(count);
         ReplicaId previous = ReplicaId.None;
         for (int i = 0; i < count; i++)

@@ -19,12 +19,12 @@ public sealed partial class RaftCore
     // The number of election timeouts after which the replica stops waiting for a voter that has not replied. Without
     // this limit, a group of three that has lost one replica could not restart. The limit exceeds the duration of a
     // typical restart, network partition or pause.
-    private const int RecallTimeouts = 5;
+    private const int RecallElectionTimeouts = 5;
 
     // The number of election timeouts without a leader after which the vote floor (_voteFloor) expires. The replica
     // that has the entry at the vote floor may have restarted too, and may need RecallTimeouts election timeouts before
     // it can campaign.
-    private const int VoteFloorTimeouts = 2 * RecallTimeouts;
+    private const int VoteFloorElectionTimeouts = 2 * RecallElectionTimeouts;
 
     private readonly SortedDictionary<ReplicaId, RecallReply> _recallReplies = [];
     private ulong _recallId; // Equals _incarnation while the recall is in progress, and is 0 otherwise.
@@ -124,7 +124,7 @@ public sealed partial class RaftCore
         {
             _recallTicks++;
             if (HaveAllReplied) { EndRecall(missing: 0); }
-            else if (_recallTicks >= RecallTimeouts * _options.ElectionTicks) { EndRecall(missing: VotersToAsk.Count(id => !_recallReplies.ContainsKey(id))); }
+            else if (_recallTicks >= RecallElectionTimeouts * _options.ElectionTicks) { EndRecall(missing: VotersToAsk.Count(id => !_recallReplies.ContainsKey(id))); }
             else if (_recallTicks % Math.Max(1, _options.HeartbeatTicks / 4) == 0) { SendRecalls(); }
         }
         else if (_voteFloor != _permanentFloor)
@@ -134,7 +134,7 @@ public sealed partial class RaftCore
             // never clears _leader when the leader stops sending messages.
             bool hasLeaderContact = !_leader.IsNone && _electionElapsed < _options.ElectionTicks;
             _recallTicks = hasLeaderContact ? 0 : _recallTicks + 1;
-            if (_recallTicks >= VoteFloorTimeouts * _options.ElectionTicks) { _voteFloor = _permanentFloor; }
+            if (_recallTicks >= VoteFloorElectionTimeouts * _options.ElectionTicks) { _voteFloor = _permanentFloor; }
         }
     }
 

@@ -44,7 +44,7 @@ internal sealed record ClusterRecordsLocation(
         byte format = reader.U8();
         var state = (ClusterRecordsState)reader.U8();
         ImmutableArray<ReplicaLocation>.Builder voters =
-            ImmutableArray.CreateBuilder<ReplicaLocation>(reader.Count(reader.Remaining / 16));
+            ImmutableArray.CreateBuilder<ReplicaLocation>(reader.ReadCount(reader.Remaining / 16));
         while (voters.Count < voters.Capacity) { voters.Add(new(new(reader.U64()), new(reader.U64()))); }
         Invariant.Holds(reader.AtEnd && format == Format, $"{shard}: the place of the cluster's records has {record.Length} bytes, format {format}");
         return new(state, voters.MoveToImmutable());

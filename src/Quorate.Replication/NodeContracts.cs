@@ -63,7 +63,7 @@ public sealed record NodeConfig
     /// The time budget for applying entries in one iteration of an event loop, after which the loop handles new input.
     /// Default: 1,000 microseconds.
     /// </summary>
-    public long TurnMicroseconds { get; init; } = 1000;
+    public long ApplyBudgetMicroseconds { get; init; } = 1000;
 
     /// <summary>
     /// The target for the total size of the data shards' WAL batches in one fsync. The batches of the system shards are
@@ -151,7 +151,7 @@ public sealed record NodeConfig
     /// The bytes of committed entries that a replica applies before it yields to other work. Default: 256 KiB, about a
     /// millisecond of work, so that heartbeats are not delayed.
     /// </summary>
-    public long SliceBytes { get; init; } = 256 * 1024;
+    public long ApplyBatchBytes { get; init; } = 256 * 1024;
 
     /// <summary>
     /// The maximum bytes of pending commands per shard. Further commands are refused. Default: 64 MiB.
@@ -192,7 +192,7 @@ public sealed record NodeConfig
     public int FlushEntries { get; init; } = 100_000;
 
     /// <summary>The deduplication window, in entries. Default: 10,000, a few seconds at full load.</summary>
-    public int DedupeEntries { get; init; } = 10_000;
+    public int DeduplicationEntries { get; init; } = 10_000;
 
     /// <summary>
     /// The ticks between the starts of two consistency checks of a shard. Default: 0, which disables the periodic
@@ -213,7 +213,7 @@ public sealed record NodeConfig
     /// The bytes that a consistency check reads per tick. Default: 1 MiB. That is about a millisecond of work and at
     /// most 100 MB/s, which leaves disk bandwidth for flushes and compactions.
     /// </summary>
-    public long CheckSliceBytes { get; init; } = 1024 * 1024;
+    public long CheckBytesPerTick { get; init; } = 1024 * 1024;
 
     /// <summary>
     /// The node's settings for replica placement. Default: null, which means that the node neither reports its load nor
@@ -558,7 +558,7 @@ public sealed record ShardStatus(
     LogIndex Applied, LogIndex LastIndex, bool IsLearner, long DiskBytes, ImmutableArray<ReplicaLocation> Members)
 {
     /// <summary>The size of the obsolete files that open reads still pin.</summary>
-    public long HeldBytes { get; init; }
+    public long PinnedObsoleteBytes { get; init; }
 
     /// <summary>
     /// The part of DiskBytes that is garbage in value files. These bytes do not count toward a quota.
@@ -572,13 +572,13 @@ public sealed record ShardStatus(
     public int WritePressure { get; init; }
 
     /// <summary>The compaction debt: the bytes that must still be compacted even without further writes.</summary>
-    public long DebtBytes { get; init; }
+    public long CompactionDebtBytes { get; init; }
 
     /// <summary>Bytes that flushes have written since the engine was opened.</summary>
     public long FlushedBytes { get; init; }
 
     /// <summary>Bytes that compactions have written since the engine was opened.</summary>
-    public long MergedBytes { get; init; }
+    public long CompactedBytes { get; init; }
 
     /// <summary>The replica's vote in its current term, or none.</summary>
     public ReplicaId Vote { get; init; }

@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal static class Probes
 {
-    public static readonly CodeProbe WritersSlowed = new("replication: writers are slowed since merges are behind");
+    public static readonly CodeProbe WritesThrottled = new("replication: writers are slowed since merges are behind");
     public static readonly CodeProbe AppliedInSteps = new("replication: a command is applied in steps");
     public static readonly CodeProbe Retried = new("replication: a command that was applied comes again");
     public static readonly CodeProbe OutsideDedupeWindow = new("replication: a command comes too late to know whether it was applied");
@@ -18,7 +18,7 @@ internal static class Probes
     public static readonly CodeProbe ReadIndexRetried = new("replication: reads ask for an index again");
     public static readonly CodeProbe ReadTimedOut = new("replication: a read gives up");
     public static readonly CodeProbe EngineAhead = new("replication: a node opens with files ahead of its log");
-    public static readonly CodeProbe JobOfOldEngine = new("replication: a job of a replaced engine ends");
+    public static readonly CodeProbe ReplacedEngineJobEnded = new("replication: a job of a replaced engine ends");
     public static readonly CodeProbe JobFailed = new("replication: a job is refused by the disk and tried again");
     public static readonly CodeProbe SnapshotUnused = new("replication: a whole snapshot is not wanted any more");
     public static readonly CodeProbe SnapshotReplaced = new("replication: a snapshot on its way is given up for another");
@@ -37,7 +37,7 @@ internal static class Probes
     public static readonly CodeProbe ScrubFoundDamage = new("replication: a scrub finds damage that nobody has read");
     public static readonly CodeProbe FellAsleep = new("replication: a replica falls asleep");
     public static readonly CodeProbe SleptWithoutLog = new("replication: a replica that sleeps forgets its log, as all of it is in files");
-    public static readonly CodeProbe WokenBySilence = new("replication: a replica wakes since its leader's node is silent");
+    public static readonly CodeProbe WokenByLeaderTimeout = new("replication: a replica wakes since its leader's node is silent");
     public static readonly CodeProbe ShardReturned = new("replication: a shard comes back to a node that it had left");
     public static readonly CodeProbe CommandHandedOff = new("replication: a command goes on at another member, since its replica has left the node");
     public static readonly CodeProbe HandedOffCommandReceived =

@@ -10,11 +10,11 @@ namespace Quorate.Replication;
 /// <param name="Next">The index of the next entry to send.</param>
 /// <param name="State">The state of the replication.</param>
 /// <param name="InFlightBytes">The bytes that were sent and are not acknowledged yet.</param>
-/// <param name="Silence">
+/// <param name="SilenceMilliseconds">
 /// The milliseconds since the member's last frame; null if none has arrived since this node started or the connection
 /// broke.
 /// </param>
-public sealed record FollowerDetail(NodeId Node, LogIndex Match, LogIndex Next, ProgressState State, long InFlightBytes, long? Silence);
+public sealed record FollowerDetail(NodeId Node, LogIndex Match, LogIndex Next, ProgressState State, long InFlightBytes, long? SilenceMilliseconds);
 
 /// <summary>An entry without its content.</summary>
 /// <param name="Index">The entry's index.</param>

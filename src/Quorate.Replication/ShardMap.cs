@@ -96,7 +96,7 @@ public sealed record ShardMap(ShardId MapShard, KeyspaceList Keyspaces, Placemen
 
         // A member would recreate a replica that the map still lists. A node that has left the cluster creates nothing,
         // and gets no more updates of the map.
-        if (Placements!.Find(shard)?.DesiredRoleOf(replica) is { } part) { return part == ReplicaRole.None && hasLeft && !IsMember(node); }
+        if (Placements!.Find(shard)?.DesiredRoleOf(replica) is { } desiredRole) { return desiredRole == ReplicaRole.None && hasLeft && !IsMember(node); }
 
         // A node that left the cluster just before the placement table was created was never listed. Its groups may
         // need that node's vote to remove its replica.

@@ -367,7 +367,7 @@ public sealed partial class SimNode
     // As the sync thread does, but more often, because simulated runs are short.
     private void EndPeriod()
     {
-        _log!.EndPeriod();
+        _log!.CheckForShrinking();
         if (!_isSyncing) { Prepare(); }
     }
 }

@@ -292,7 +292,7 @@ public sealed partial class SimNode
         if (losses.LostSectors > 0) { _cluster.Strike("D1", "unsynced-bytes-lost", Index); }
         if (losses.TornSectors > 0) { _cluster.Strike("D2", "write-torn", Index); }
         if (losses.LostSectors > 0 && losses.KeptSectors > 0) { _cluster.Strike("D3", "writes-reordered", Index); }
-        if (losses.LostNames > 0) { _cluster.Strike("D4", "names-lost", Index); }
+        if (losses.LostDirectoryChanges > 0) { _cluster.Strike("D4", "names-lost", Index); }
     }
 
     // However it dies: nothing of this life is heard of any more, and its clients and peers lose their connections.

@@ -91,7 +91,7 @@ public sealed class StartCommandTests : IDisposable
         Assert.SkipWhen(Platform.IsWindows, "The test needs echo and symbolic links.");
         var disk = new RealFileSystem(_directory.Path);
         MasterKeys masters = EncryptedDisk.Masters(1);
-        NodeIdentity.Create(KeysFile.Open(disk, masters)!.WrapFileSystem(disk), new(1), new(1), directory: 1);
+        NodeIdentity.Create(KeysFile.Open(disk, masters)!.WrapFileSystem(disk), new(1), new(1), directoryId: 1);
         string key = Convert.ToBase64String(masters.Current.Bytes);
         string wrong = Convert.ToBase64String(new byte[MasterKey.Length]);
         using var outside = new TempDirectory();

@@ -25,7 +25,7 @@ public sealed class TextInputTests
         await Assert.ThrowsAsync<CliException>(() => TextInput.ReadAsync(new Trickle(saved), limit - 1, "", Stop));
         Assert.Equal("Jörg:\U0001F600", TextInput.FirstLine(new Trickle(saved)));
         Assert.Equal(["Jörg:\U0001F600", "", "上"], (await LinesAsync(saved, false)).Select(Encoding.UTF8.GetString));
-        Assert.Equal(Text, TextFileDecoder.ToPem(saved));
+        Assert.Equal(Text, TextFileDecoder.DecodePem(saved));
     }
 
     [Theory]

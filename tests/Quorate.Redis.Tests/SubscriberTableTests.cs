@@ -74,7 +74,10 @@ public sealed class SubscriberTableTests
     private string ApplyOld(ReadOnlySpan<byte> payload)
     {
         var reply = new ByteWriter();
-        var command = new CommittedCommand(new LogIndex(1), default, payload) { Level = FeatureLevel.OneRedis - 1 };
+        var command = new CommittedCommand(new LogIndex(1), default, payload)
+        {
+            Level = FeatureLevel.ClusterWideRedisClients - 1,
+        };
         _redis.Machine.Apply(command, _redis.Store, reply);
         _redis.Machine.FlushBufferedWrites(_redis.Store);
         return StructuresHarness.Text(reply.Written[1..]);

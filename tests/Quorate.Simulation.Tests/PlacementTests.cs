@@ -113,7 +113,7 @@ public sealed class PlacementTests
         cluster.RunUntil(c => c.Nodes.Count(IsGone) == 1 && c.ReplicasAgree(), TimeSpan.FromSeconds(30));
         SimNode spare = cluster.Nodes.Single(IsGone);
         SimNode dead = cluster.Nodes.First(node => node != spare && node != cluster.LeaderOf(ShardId.Cluster));
-        long period = Math.Max(maintenance, dead.Core!.Config.Placement!.ReplaceAfter);
+        long period = Math.Max(maintenance, dead.Core!.Config.Placement!.ReplaceAfterMilliseconds);
         if (maintenance > 0)
         {
             var mode = new KvCommand.MemberSetMode(dead.Id.Value, MemberMode.Maintenance, maintenance);

@@ -157,7 +157,7 @@ public sealed class SiteHostTests : IDisposable
             return;
         }
 
-        var mark = new RepairMark(replica.LastGeneration, replica.PromisedPosition);
+        var mark = new RepairMark(replica.LastGeneration, replica.VoteFloor);
         node.Kill();
         mark.Write(node.Disk, replica.Directory, "the test says so");
         node.Start();

@@ -197,7 +197,7 @@ public sealed class VolumeHostTests : IDisposable
         public static byte[] KeyOf(ReplicaId replica) => Encoding.ASCII.GetBytes($"has {replica}");
 
         public bool CanRemoveReplica(
-            ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard) =>
-            voters.Where(isHeard).All(voter => Store.TryGet(KeyOf(voter), out _));
+            ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isReachable) =>
+            voters.Where(isReachable).All(voter => Store.TryGet(KeyOf(voter), out _));
     }
 }

@@ -52,7 +52,7 @@ internal static class LabelRules
             LabelNeed need = LabelNeed.Of(keyspace, placed.Label, placed.ReplicationFactor);
 
             // Regions in which this member has no part do not depend on it.
-            need = need with { Regions = [.. need.Regions.Where(one => report.Table.RegionAdmits(one, node))] };
+            need = need with { Regions = [.. need.Regions.Where(one => report.Table.RegionAllows(one, node))] };
             NodeFacts[] others = [.. Candidates(report, need.Label).Where(member => member.Node != node)];
             if (Shortage(report.Table, others, need, static _ => "would remain") is { } shortage)
             {
@@ -75,7 +75,7 @@ internal static class LabelRules
     {
         foreach (string region in need.Regions.Where(static region => region.Length > 0))
         {
-            int there = members.Count(member => table.RegionAdmits(region, member.Node));
+            int there = members.Count(member => table.RegionAllows(region, member.Node));
             if (there < need.Replicas) { return Describe(need.Replicas, $" in region {region}", there); }
         }
 

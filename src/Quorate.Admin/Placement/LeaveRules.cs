@@ -110,7 +110,7 @@ internal static class LeaveRules
                 + $" first, or remove the site: quorate site remove {arguments}";
         }
 
-        SiteCensus census = report.CensusOf(keyspace);
+        SiteHealth census = report.SiteHealthOf(keyspace);
         NodeId[] holders = [.. census.MembersOf(site)];
         return holders.Contains(node) && census.IsUnreachable(site)
             && !(holders is [_] && census.CanDeclareLost(site, node))

@@ -22,7 +22,7 @@ internal sealed class PendingPlaces(TimeProvider time)
         lock (_gate)
         {
             _chosen.RemoveAll(one => one.Name == name || time.GetElapsedTime(one.At) > MaxAge
-                || report.Keyspaces.FindAny(one.Name) is not null);
+                || report.Keyspaces.FindIncludingRestoring(one.Name) is not null);
             (PlacementTable table, ulong next) = (report.Table, report.Keyspaces.Next.Value);
             foreach ((_, ImmutableArray<NodeId> earlier, _) in _chosen)
             {

@@ -202,7 +202,7 @@ internal sealed class ResetAdmin(
     {
         while (!_node.Keyspaces.IsDeleted(shard))
         {
-            command = command with { LockId = _node.Keyspaces.LockId };
+            command = command with { LockId = _node.Keyspaces.LockVersion };
             ReadOnlyMemory<byte> reply =
                 await ResetCalls.ProposeAsync(_node, shard, command, stop).ConfigureAwait(false);
             if (reply.Span is [(byte)ResetStatus.Done, .. var rest]) { return rest.ToArray(); }

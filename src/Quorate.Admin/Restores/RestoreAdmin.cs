@@ -63,7 +63,8 @@ internal sealed class RestoreAdmin(
             (isSeeded, seededUsers) = await RestoreSeeds.FindAsync(_node, view, call.Stop).ConfigureAwait(false);
         }
 
-        IEnumerable<ShardId> placed = request.Copies > 0 && _node.Keyspaces.FindAny(request.Name) is { } keyspace
+        IEnumerable<ShardId> placed = request.Copies > 0
+            && _node.Keyspaces.FindIncludingRestoring(request.Name) is { } keyspace
             ? keyspace.PlacedShards
             : [];
         return Answer(new()
@@ -249,7 +250,8 @@ internal sealed class RestoreAdmin(
         }
 
         long shards = Math.Max(1L, slots.Length) + (request.Sites?.Count ?? 0);
-        int others = _node.Keyspaces.ShardCount - (_node.Keyspaces.FindAny(request.Name)?.AllShards.Count() ?? 0);
+        int others =
+            _node.Keyspaces.ShardCount - (_node.Keyspaces.FindIncludingRestoring(request.Name)?.AllShards.Count() ?? 0);
         if (others + shards > KeyspaceRules.MaxKeyspaces) { return RpcErrors.TooManyKeyspaces; }
         int copies = request.Sites is null ? request.Copies : 0;
         (ImmutableArray<NodeId> places, RpcError? error) = await placement.PlacesFor(
@@ -342,7 +344,9 @@ internal sealed class RestoreAdmin(
     }
 
     private Keyspace? Find(string name, ulong id) =>
-        _node.Keyspaces.FindAny(name) is { Restore: { } restore } keyspace && restore.Id == id ? keyspace : null;
+        _node.Keyspaces.FindIncludingRestoring(name) is { Restore: { } restore } keyspace && restore.Id == id
+            ? keyspace
+            : null;
 
     private async ValueTask<RpcError?> Step(string name, ShardId shard, RestoreStep step, RpcCall call) =>
         (await _sender.StepAsync(name, shard, step.Encode(), call.Stop).ConfigureAwait(false)).Error;

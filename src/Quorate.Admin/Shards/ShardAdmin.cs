@@ -77,7 +77,9 @@ internal sealed class ShardAdmin(ServedKeyspace served, ClusterRecords records)
         }
 
         Keyspace? keyspace =
-            request.Name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : _node.Keyspaces.FindAny(request.Name);
+            request.Name == KeyspaceRules.DefaultName
+                ? Catalog.DefaultKeyspace
+                : _node.Keyspaces.FindIncludingRestoring(request.Name);
         if (keyspace is null) { return RpcErrors.KeyspaceNotFound; }
         if (keyspace.IsRestoring) { return RpcErrors.Of(KvRefusal.Restoring); }
         MachineKind kind = served.Kinds.Find(keyspace.Machine)!;

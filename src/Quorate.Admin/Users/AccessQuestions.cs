@@ -28,10 +28,10 @@ internal static class AccessQuestions
     /// <summary>The mark of a replica, which may be stale; null if no replica answers.</summary>
     public static async ValueTask<AccessVersion?> MarkAsync(INodeClient node, ShardId shard, CancellationToken stop)
     {
-        if (node.AccessMarkOf(shard) is { } own) { return own; }
+        if (node.AccessVersionOf(shard) is { } own) { return own; }
         if (await AskAsync(node, shard, [MarkTopic], stop).ConfigureAwait(false) is not { } reply)
         {
-            return node.AccessMarkOf(shard);
+            return node.AccessVersionOf(shard);
         }
 
         var reader = new ByteReader(reply.Span);
@@ -46,7 +46,7 @@ internal static class AccessQuestions
         copy.Encode(plain);
         var command = new ByteWriter(plain.Length + 16);
         KvCommand.EncodeFrom(command, KvCaller.Member, plain.Written);
-        ReadOnlyMemory<byte>? reply = node.AccessMarkOf(shard) is null
+        ReadOnlyMemory<byte>? reply = node.AccessVersionOf(shard) is null
             ? await AskAsync(node, shard, [CopyTopic, .. command.Written], stop).ConfigureAwait(false)
             : ReplyOf(await node.ProposeAsync(shard, command.WrittenMemory, stop).ConfigureAwait(false));
         return reply is { } bytes && KvReply.TryDecode(bytes, out KvReply? decoded) && decoded is KvReply.AuthDone;
@@ -73,7 +73,7 @@ internal static class AccessQuestions
             return new(result.Outcome, result.Reply);
         }
 
-        if (body.Span is [MarkTopic]) { node.AccessMarkOf(shard)?.Write(reply); }
+        if (body.Span is [MarkTopic]) { node.AccessVersionOf(shard)?.Write(reply); }
         else if (body.Span is [LoginsTopic] && node.Keyspaces.Find(shard) is { } keyspace)
         {
             (await KeyspaceLogins.ReadHereAsync(node, served.Kinds, keyspace, stop).ConfigureAwait(false))

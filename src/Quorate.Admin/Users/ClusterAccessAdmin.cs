@@ -30,7 +30,7 @@ internal sealed class ClusterAccessAdmin(ServedKeyspace served, UserAdmin users,
             await _node.ReadAsync(_node.ClusterShard, ReadLevel.Linearizable, call.Stop).ConfigureAwait(false);
         if (records.View is null) { return RpcErrors.Of(records.Outcome); }
         records.View.Dispose();
-        var change = new KvCommand.ClusterLock(request.Locked, request.Locked ? 0 : _node.Keyspaces.LockId);
+        var change = new KvCommand.ClusterLock(request.Locked, request.Locked ? 0 : _node.Keyspaces.LockVersion);
         return await ChangeAsync(change, call).ConfigureAwait(false);
     }
 

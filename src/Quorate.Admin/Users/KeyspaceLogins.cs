@@ -56,7 +56,7 @@ internal sealed record KeyspaceLogins(bool IsUntrusting, int OwnUserCount, Immut
     private static KeyspaceLogins Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
-        var logins = new KeyspaceLogins(reader.Bool(), reader.Count(int.MaxValue), []);
+        var logins = new KeyspaceLogins(reader.Bool(), reader.ReadCount(int.MaxValue), []);
         var names = new List<string>();
         while (reader.Remaining > 0 && !reader.Failed) { names.Add(reader.Text()); }
         return logins with { OwnUsers = [.. names] };

@@ -30,7 +30,7 @@ internal sealed class PasswordExpiry(INodeClient node)
         (Dictionary<ShardId, Rotations> before, _known) = (_known, []);
         foreach (ShardId shard in list.All.Select(static keyspace => keyspace.Shard).Prepend(ShardId.First))
         {
-            if (node.AccessMarkOf(shard) is not { RequiresLogin: true }
+            if (node.AccessVersionOf(shard) is not { RequiresLogin: true }
                 || node.StatusOf(shard)?.LeaderNode != node.Node)
             {
                 continue;
@@ -60,7 +60,7 @@ internal sealed class PasswordExpiry(INodeClient node)
         }
 
         // A retirement cannot be undone, so one clock that is ahead must not cause it.
-        long now = node.ReachedTime.ToUnixTimeMilliseconds();
+        long now = node.MajorityReachedTime.ToUnixTimeMilliseconds();
         foreach (KvUser user in _known[shard].Users.Where(user => user.History!.Old!.Until <= now))
         {
             var retire = new KvCommand.PasswordRetire(user.Name, user.OldestRevision);

@@ -45,7 +45,7 @@ internal static class PublicPolicies
     {
         var reader = new ByteReader(bytes);
         var names = new List<string>();
-        for (int left = reader.Count(MaxListed); left > 0; left--) { names.Add(reader.Text()); }
+        for (int left = reader.ReadCount(MaxListed); left > 0; left--) { names.Add(reader.Text()); }
         return names;
     }
 }

@@ -64,7 +64,7 @@ internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
 
     /// <summary>True once this member knows that an operator has granted a keyspace or locked the cluster.</summary>
     public async ValueTask<bool> IsInUseAsync(CancellationToken stop) =>
-        node.Keyspaces.LockId != 0 || await StateAsync(stop).ConfigureAwait(false) is { IsSource: true };
+        node.Keyspaces.LockVersion != 0 || await StateAsync(stop).ConfigureAwait(false) is { IsSource: true };
 
     /// <summary>The state of the users in this member's replica of the default keyspace; null without one.</summary>
     public async ValueTask<KvAuthState?> StateAsync(CancellationToken stop)
@@ -109,8 +109,8 @@ internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
         UserSource? source =
             await WithinAsync(MaxAttempt, attempt => ReadAsync(keyspaces, attempt), stop).ConfigureAwait(false);
         bool lacksLock = source is null
-            ? node.AccessMarkOf(ShardId.First) is { RequiresLogin: false } && LeadsDefault
-            : !source.State.IsLocked && source.Released != list.LockId;
+            ? node.AccessVersionOf(ShardId.First) is { RequiresLogin: false } && LeadsDefault
+            : !source.State.IsLocked && source.Released != list.LockVersion;
         if (list.IsLocked && lacksLock)
         {
             // No operator has unlocked the cluster. The default keyspace was restored or recovered to an older state.
@@ -126,7 +126,7 @@ internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
 
         // The cluster's records say "locked" only while the keyspaces do, or those would not be served.
         bool isLocked = source.State.IsLocked;
-        if (!isLocked && (list.IsLocked || list.LockId == 0))
+        if (!isLocked && (list.IsLocked || list.LockVersion == 0))
         {
             isCurrent &= await SetLockAsync(list, isLocked: false, stop).ConfigureAwait(false);
         }
@@ -168,7 +168,7 @@ internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
             bool isDone = marks[shard] is { } mark && (wanted[shard].After(mark) is not { } copy || await WithinAsync(
                 MaxAttempt, attempt => AccessQuestions.CopyAsync(node, shard, copy, attempt), stop)
                 .ConfigureAwait(false));
-            AccessVersion? rival = !isDone && node.AccessMarkOf(shard)?.Sequence > marks[shard]?.Sequence
+            AccessVersion? rival = !isDone && node.AccessVersionOf(shard)?.Sequence > marks[shard]?.Sequence
                 ? await WithinAsync(MaxAttempt, attempt => CurrentMarkAsync(shard, attempt), stop).ConfigureAwait(false)
                 : null;
             copies.Add(new(keyspace.Name, shard, marks[shard], isDone, rival));
@@ -177,7 +177,7 @@ internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
     }
 
     private async ValueTask<AccessVersion?> CurrentMarkAsync(ShardId shard, CancellationToken stop) =>
-        await CatchUpAsync(shard, stop).ConfigureAwait(false) ? node.AccessMarkOf(shard) : null;
+        await CatchUpAsync(shard, stop).ConfigureAwait(false) ? node.AccessVersionOf(shard) : null;
 
     private async ValueTask<bool> CatchUpAsync(ShardId shard, CancellationToken stop)
     {
@@ -197,7 +197,7 @@ internal sealed class UserSpreader(INodeClient node, Func<int, bool> takesKeys)
     {
         // A random id cannot be mistaken for one that the backup of another cluster has released.
         ulong id = (BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(8)) << 2) | 2;
-        var change = new KvCommand.KeyspacesLock(list.LockId, isLocked ? id | 1 : id);
+        var change = new KvCommand.KeyspacesLock(list.LockVersion, isLocked ? id | 1 : id);
         KvReply? reply = await WithinAsync(
             MaxAttempt, attempt => MemberCommands.ProposeAsync(node, change, attempt), stop).ConfigureAwait(false);
         return reply is KvReply.AuthDone;

@@ -167,7 +167,7 @@ internal sealed class StoppedMemberSource : IBackupSource
 
                 replicas.Add(_node.Find(shard)!.Value);
                 isWhole &= replicas[^1].StoppedAfter is null;
-                if (!replicas[^1].HasLeft) { continue; }
+                if (!replicas[^1].WasRemoved) { continue; }
                 notes.Add($"Keyspace {keyspace.Name} may be outdated: the member had been removed from {shard}.");
             }
 
@@ -185,7 +185,7 @@ internal sealed class StoppedMemberSource : IBackupSource
             throw new CliException(ExitCode.Precondition, $"Nothing was exported. {string.Join(' ', notes)}");
         }
 
-        long unconfirmed = replicas.Sum(static replica => (long)replica.Unconfirmed);
+        long unconfirmed = replicas.Sum(static replica => (long)replica.UnconfirmedEntries);
         bool hasAllEntries = replicas.All(static replica => replica.IsOnlyVoter);
         IsOneMoment = isWhole && hasAllEntries;
         notes.Add(

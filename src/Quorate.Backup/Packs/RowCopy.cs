@@ -197,8 +197,8 @@ internal sealed class RowCopy(IRowSource source, IBackupStore store, Cancellatio
                     _rows.Add(packs.Add(from.Bytes(), from.Bytes()));
                     break;
                 case SegmentItem.KnownRows:
-                    int start = from.Count(known.Count);
-                    _rows.AddRange(CollectionsMarshal.AsSpan(known).Slice(start, from.Count(known.Count - start)));
+                    int start = from.ReadCount(known.Count);
+                    _rows.AddRange(CollectionsMarshal.AsSpan(known).Slice(start, from.ReadCount(known.Count - start)));
                     break;
                 case SegmentItem.Chunk:
                     Chunks.Add(ExternalChunk.Decode(from.Bytes()) ?? throw Malformed());

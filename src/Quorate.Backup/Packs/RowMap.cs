@@ -130,7 +130,7 @@ internal sealed class RowMapReader : IDisposable
     {
         var from = new ByteReader(_items.Written);
         if (from.U64() != generation) { throw Damaged("it does not belong to the list of packs beside it"); }
-        for (int left = from.Count(from.Remaining); left > 0 || Headers.Count == 0; left--)
+        for (int left = from.ReadCount(from.Remaining); left > 0 || Headers.Count == 0; left--)
         {
             Headers.Add(DumpHeader.Read(from.Bytes()) ?? throw Damaged("a header is malformed"));
         }
@@ -143,7 +143,7 @@ internal sealed class RowMapReader : IDisposable
         var from = new ByteReader((await _file.ReadAsync(stop)).Span);
         _at = 0;
         _items.Clear();
-        Span<byte> items = _items.Reserve(from.Count(MaxItemBytes));
+        Span<byte> items = _items.Reserve(from.ReadCount(MaxItemBytes));
         if (!BrotliDecoder.TryDecompress(from.Raw(from.Remaining), items, out int length) || length != items.Length)
         {
             throw Damaged("a frame is malformed or missing");

@@ -59,9 +59,13 @@ internal sealed record Segment(
     public static Segment Read(ref ByteReader from)
     {
         (byte[] upper, UInt128 digest) = (from.Bytes().ToArray(), RowHash.Read(ref from));
-        int rows = from.Count(int.MaxValue);
-        var uses = new (int, long)[from.Count(from.Remaining)];
-        for (int i = 0; i < uses.Length; i++) { uses[i] = (from.Count(int.MaxValue), from.Count(int.MaxValue)); }
+        int rows = from.ReadCount(int.MaxValue);
+        var uses = new (int, long)[from.ReadCount(from.Remaining)];
+        for (int i = 0; i < uses.Length; i++)
+        {
+            uses[i] = (from.ReadCount(int.MaxValue), from.ReadCount(int.MaxValue));
+        }
+
         return new(upper, digest, rows, uses, from.Bytes().ToArray());
     }
 
@@ -72,8 +76,8 @@ internal sealed record Segment(
         int[] ends = new int[Uses.Length];
         for (var from = new ByteReader(EncodedRuns); from.Remaining > 0 && ends.Length > 0;)
         {
-            int slot = from.Count(ends.Length - 1);
-            (int start, int count) = (ends[slot] + from.VarInt32(), from.Count(Rows));
+            int slot = from.ReadCount(ends.Length - 1);
+            (int start, int count) = (ends[slot] + from.VarInt32(), from.ReadCount(Rows));
             ends[slot] = start + count;
             if (start >= 0) { runs.Add((Uses[slot].Pack, start, count)); }
         }

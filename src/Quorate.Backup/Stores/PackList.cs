@@ -93,13 +93,13 @@ internal sealed record PackList(ulong Generation, bool IsPooled, ImmutableArray<
     private static PackList? Decode(ReadOnlySpan<byte> bytes)
     {
         var from = new ByteReader(bytes);
-        var list = new PackList(from.U64(), from.Bool(), []) { Verified = from.Count(int.MaxValue) };
+        var list = new PackList(from.U64(), from.Bool(), []) { Verified = from.ReadCount(int.MaxValue) };
         List<Pack> packs = [];
         while (from.Remaining > 0)
         {
-            packs.Add(new(from.U64(), from.Count(int.MaxValue), from.Count(int.MaxValue))
+            packs.Add(new(from.U64(), from.ReadCount(int.MaxValue), from.ReadCount(int.MaxValue))
             {
-                LiveBytes = from.Count(int.MaxValue),
+                LiveBytes = from.ReadCount(int.MaxValue),
                 Stamp = from.U64(),
             });
             if (packs is [.., var before, var last] && before.Number >= last.Number) { return null; }

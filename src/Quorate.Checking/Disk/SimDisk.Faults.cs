@@ -66,8 +66,9 @@ public sealed class SimCrashException(string message) : Exception(message);
 /// <param name="KeptSectors">Pending sectors that survived.</param>
 /// <param name="LostSectors">Pending sectors that were lost.</param>
 /// <param name="TornSectors">Pending sectors that were partially written or filled with garbage.</param>
-/// <param name="LostNames">Creations, deletions, renames and links that were undone.</param>
-public readonly record struct SimCrashReport(int KeptSectors, int LostSectors, int TornSectors, int LostNames);
+/// <param name="LostDirectoryChanges">Creations, deletions, renames and links that were undone.</param>
+public readonly record struct SimCrashReport(
+    int KeptSectors, int LostSectors, int TornSectors, int LostDirectoryChanges);
 
 /// <summary>The probabilities with which unsynced state survives a crash.</summary>
 /// <param name="KeepPercent">The probability that a pending 512-byte sector or a pending file length survives.</param>
@@ -75,11 +76,11 @@ public readonly record struct SimCrashReport(int KeptSectors, int LostSectors, i
 /// The probability that a pending sector is partially written or filled with garbage. Sectors that are neither kept nor
 /// torn are lost.
 /// </param>
-/// <param name="KeepNamePercent">
+/// <param name="KeepDirectoryChangePercent">
 /// The probability that a pending create, delete, rename or link survives, along with all earlier changes to the same
 /// name. A rename is atomic.
 /// </param>
-public sealed record SimCrash(int KeepPercent, int TearPercent, int KeepNamePercent)
+public sealed record SimCrash(int KeepPercent, int TearPercent, int KeepDirectoryChangePercent)
 {
     /// <summary>Only synced state survives. This is the default.</summary>
     public static readonly SimCrash LoseUnsynced = new(0, 0, 0);
@@ -99,7 +100,7 @@ public sealed record SimCrash(int KeepPercent, int TearPercent, int KeepNamePerc
 public sealed partial class SimDisk
 {
     private bool _isPoweredOff;
-    private bool _isInspecting;
+    private bool _areFaultsSuspended;
 
     /// <summary>The number of I/O events so far, including reads.</summary>
     public long Events { get; private set; }
@@ -127,7 +128,7 @@ public sealed partial class SimDisk
     /// Suspends event counting and fault injection until the result is disposed, so that a checker can read the disk.
     /// Calls must not nest.
     /// </summary>
-    public IDisposable SuspendFaults() => new InspectionScope(this);
+    public IDisposable SuspendFaults() => new FaultSuspension(this);
 
     /// <summary>The number of events that failed because of an injected fault or the quota.</summary>
     public int InjectedFailures { get; private set; }
@@ -156,7 +157,7 @@ public sealed partial class SimDisk
     {
         lock (_lock)
         {
-            NameChange.Commit(_pendingNames, static _ => true);
+            DirectoryChange.Commit(_pendingNames, static _ => true);
             Visit(_root, [], static file => file.Sync());
         }
     }
@@ -207,10 +208,10 @@ public sealed partial class SimDisk
         lock (_lock)
         {
             outcome ??= SimCrash.LoseUnsynced;
-            NameChange.Commit(_pendingNames, _ => Roll(random, outcome.KeepNamePercent));
-            var report = new SimCrashReport { LostNames = _pendingNames.Count };
+            DirectoryChange.Commit(_pendingNames, _ => ChancePercent(random, outcome.KeepDirectoryChangePercent));
+            var report = new SimCrashReport { LostDirectoryChanges = _pendingNames.Count };
             _pendingNames.Clear();
-            Visit(_root, [], file => report = file.Crash(random, outcome, report), directory => directory.ForgetPending());
+            Visit(_root, [], file => report = file.Crash(random, outcome, report), directory => directory.RevertToDurable());
             ExitProcess();
             return report;
         }
@@ -319,7 +320,7 @@ public sealed partial class SimDisk
     /// <summary>Increases whenever open handles become invalid: on a crash, a process exit or an erase.</summary>
     internal int Incarnation { get; private set; }
 
-    internal static bool Roll(Prng random, int percent) => percent switch
+    internal static bool ChancePercent(Prng random, int percent) => percent switch
     {
         <= 0 => false,
         >= 100 => true,
@@ -382,11 +383,11 @@ public sealed partial class SimDisk
     private bool BeginIo(SimIoKind kind, string operation, string path, int bytes)
     {
         FailIfPoweredOff();
-        if (_isInspecting) { return false; }
+        if (_areFaultsSuspended) { return false; }
         Events++;
         var io = new SimIo(Events, kind, path, bytes);
         if (io.IsChange) { Changes++; }
-        FailIfScanned(kind, operation, path);
+        MaybeFailWithSharingViolation(kind, operation, path);
         DiskFault? fault = FailAtEvent == Events ? DiskFault.Failed : Fault?.Invoke(io);
         return fault is { } injected
             ? throw InjectFailure(injected, operation, path)
@@ -406,17 +407,17 @@ public sealed partial class SimDisk
         throw new SimCrashException($"power cut in change {Changes}");
     }
 
-    private sealed class InspectionScope : IDisposable
+    private sealed class FaultSuspension : IDisposable
     {
         private readonly SimDisk _disk;
 
-        public InspectionScope(SimDisk disk)
+        public FaultSuspension(SimDisk disk)
         {
             _disk = disk;
-            disk._isInspecting = true;
+            disk._areFaultsSuspended = true;
         }
 
-        public void Dispose() => _disk._isInspecting = false;
+        public void Dispose() => _disk._areFaultsSuspended = false;
     }
 
     private void RequireSpace(SimFile file, long offset, ReadOnlySpan<byte> bytes)

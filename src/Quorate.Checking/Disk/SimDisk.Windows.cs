@@ -20,7 +20,7 @@ public sealed partial class SimDisk
     /// </summary>
     internal Prng? VirusScanner { get; set; }
 
-    private void FailIfScanned(SimIoKind kind, string operation, string path)
+    private void MaybeFailWithSharingViolation(SimIoKind kind, string operation, string path)
     {
         if (kind is SimIoKind.Open or SimIoKind.Rename or SimIoKind.Delete
             && VirusScanner?.Chance(1, CallsPerScanFailure) == true)
@@ -29,7 +29,7 @@ public sealed partial class SimDisk
         }
     }
 
-    private void FailIfOpenBelow(Inode node, string path)
+    private void FailIfDescendantIsOpen(Inode node, string path)
     {
         if (!HasWindowsRules || node is not SimDirectoryNode) { return; }
 

@@ -16,7 +16,7 @@ public sealed partial class SimDisk : IFileSystem
 {
     private readonly Lock _lock = new();
     private readonly SimDirectoryNode _root;
-    private readonly List<NameChange> _pendingNames = [];
+    private readonly List<DirectoryChange> _pendingNames = [];
     private readonly List<SimFile> _openFiles = [];
 
     /// <summary>Creates an empty disk without faults.</summary>
@@ -54,7 +54,7 @@ public sealed partial class SimDisk : IFileSystem
             {
                 if (found is not null) { throw DiskError(DiskFault.Exists, "open", path); }
                 found = new SimFileNode();
-                ApplyPending(new NameChange(null, "", directory, name, found));
+                ApplyPending(new DirectoryChange(null, "", directory, name, found));
                 CrashIf(crash);
             }
 
@@ -101,7 +101,7 @@ public sealed partial class SimDisk : IFileSystem
                 {
                     bool crash = BeginIo(SimIoKind.CreateDirectory, "create", path, 0);
                     next = new SimDirectoryNode();
-                    ApplyPending(new NameChange(null, "", directory, name, next));
+                    ApplyPending(new DirectoryChange(null, "", directory, name, next));
                     CrashIf(crash);
                 }
 
@@ -135,7 +135,7 @@ public sealed partial class SimDisk : IFileSystem
             if (!directory.Current.TryGetValue(name, out Inode? node)) { throw DiskError(DiskFault.NotFound, "delete", path); }
             if (node is not SimFileNode) { throw DiskError(DiskFault.Failed, "delete", path, "it is a directory"); }
             Unlinking?.Invoke(path);
-            ApplyPending(new NameChange(directory, name, null, "", node));
+            ApplyPending(new DirectoryChange(directory, name, null, "", node));
             CrashIf(crash);
         }
     }
@@ -156,9 +156,9 @@ public sealed partial class SimDisk : IFileSystem
                 throw DiskError(DiskFault.Exists, "rename", to);
             }
 
-            FailIfOpenBelow(node, from);
+            FailIfDescendantIsOpen(node, from);
             Renaming?.Invoke(from, to);
-            ApplyPending(new NameChange(fromDirectory, fromName, toDirectory, toName, node));
+            ApplyPending(new DirectoryChange(fromDirectory, fromName, toDirectory, toName, node));
             CrashIf(crash);
         }
     }
@@ -173,7 +173,7 @@ public sealed partial class SimDisk : IFileSystem
             (SimDirectoryNode directory, string name) = ResolveParent("link", added);
             if (node is not SimFileNode) { throw DiskError(DiskFault.NotFound, "link", existing); }
             if (directory.Current.ContainsKey(name)) { throw DiskError(DiskFault.Exists, "link", added); }
-            ApplyPending(new NameChange(null, "", directory, name, node));
+            ApplyPending(new DirectoryChange(null, "", directory, name, node));
             CrashIf(crash);
         }
     }
@@ -186,7 +186,7 @@ public sealed partial class SimDisk : IFileSystem
             bool crash = BeginIo(SimIoKind.SyncDirectory, "sync", directory, 0);
             SimDirectoryNode synced = Directory("sync", directory);
             CrashIf(crash);
-            if (!IgnoresSyncs) { NameChange.Commit(_pendingNames, change => change.From == synced || change.To == synced); }
+            if (!IgnoresSyncs) { DirectoryChange.Commit(_pendingNames, change => change.From == synced || change.To == synced); }
         }
     }
 
@@ -235,10 +235,10 @@ public sealed partial class SimDisk : IFileSystem
         }
     }
 
-    internal void ForgetCached(SimFile file, long offset, long length)
+    internal void DropPageCache(SimFile file, long offset, long length)
     {
         if (HasWindowsRules) { return; }
-        lock (_lock) { file.Node.ForgetCached(offset, length); }
+        lock (_lock) { file.Node.DropPageCache(offset, length); }
     }
 
     internal void Write(SimFile file, long offset, ReadOnlySpan<byte> bytes)
@@ -295,7 +295,7 @@ public sealed partial class SimDisk : IFileSystem
             {
                 // After a failed sync, Linux marks the pages clean. A later sync then succeeds without writing them,
                 // and the data is lost (Rebello et al., ATC 2020).
-                file.Node.ForgetPending();
+                file.Node.MarkPagesClean();
                 throw;
             }
 
@@ -334,7 +334,7 @@ public sealed partial class SimDisk : IFileSystem
     }
 
     // Makes a directory change visible. The change stays pending until the directory is synced.
-    private void ApplyPending(NameChange change)
+    private void ApplyPending(DirectoryChange change)
     {
         change.ApplyTo(static directory => directory.Current);
         _pendingNames.Add(change);
@@ -376,7 +376,7 @@ public sealed partial class SimDisk : IFileSystem
 
         bool crash = BeginIo(SimIoKind.DeleteDirectory, "delete", path, 0);
         (SimDirectoryNode parent, string entryName) = ResolveParent("delete", path);
-        ApplyPending(new NameChange(parent, entryName, null, "", directory));
+        ApplyPending(new DirectoryChange(parent, entryName, null, "", directory));
         CrashIf(crash);
     }
 }

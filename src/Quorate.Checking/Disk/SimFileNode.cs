@@ -65,7 +65,7 @@ internal sealed class SimFileNode : Inode
 
     public void FlipInCache(long bit) => _flippedInCache.Add(bit);
 
-    public void ForgetCached(long offset, long length)
+    public void DropPageCache(long offset, long length)
     {
         _flippedInCache.RemoveWhere(bit => bit / 8 >= offset && bit / 8 < offset + length);
 
@@ -135,7 +135,7 @@ internal sealed class SimFileNode : Inode
     /// Called after a failed sync. Marks all pages clean: readers still see the unsynced bytes, but a later sync does
     /// not write them unless their page is written again.
     /// </summary>
-    public void ForgetPending() => _pending.Clear();
+    public void MarkPagesClean() => _pending.Clear();
 
     // Applies a crash to the file, and adds the outcome to the report.
     public SimCrashReport Crash(Prng random, SimCrash outcome, SimCrashReport report)
@@ -149,11 +149,11 @@ internal sealed class SimFileNode : Inode
             {
                 bool inside = ((long)pageNumber * PageBytes) + (sector * SectorBytes) < length;
                 if ((sectors & (1 << sector)) == 0) { continue; }
-                SectorFate fate = inside ? CrashSector(random, outcome, surviving, pageNumber, sector * SectorBytes) : SectorFate.Lost;
+                SectorOutcome fate = inside ? CrashSector(random, outcome, surviving, pageNumber, sector * SectorBytes) : SectorOutcome.Lost;
                 report = fate switch
                 {
-                    SectorFate.Kept => report with { KeptSectors = report.KeptSectors + 1 },
-                    SectorFate.Torn => report with { TornSectors = report.TornSectors + 1 },
+                    SectorOutcome.Kept => report with { KeptSectors = report.KeptSectors + 1 },
+                    SectorOutcome.Torn => report with { TornSectors = report.TornSectors + 1 },
                     _ => report with { LostSectors = report.LostSectors + 1 },
                 };
             }
@@ -243,34 +243,35 @@ internal sealed class SimFileNode : Inode
     {
         if (Length == _durableLength || outcome.KeepPercent >= 100) { return Length; }
         if (outcome.KeepPercent <= 0 && outcome.TearPercent <= 0) { return _durableLength; }
-        if (SimDisk.Roll(random, outcome.KeepPercent)) { return Length; }
+        if (SimDisk.ChancePercent(random, outcome.KeepPercent)) { return Length; }
         if (Length < _durableLength || !random.Chance(1, 2)) { return _durableLength; }
         long between = random.Between(_durableLength, Length);
         return Math.Max(_durableLength, between - (between % SectorBytes));
     }
 
-    private static SectorFate ChooseFate(Prng random, SimCrash outcome)
+    private static SectorOutcome ChooseSectorOutcome(Prng random, SimCrash outcome)
     {
-        if (SimDisk.Roll(random, outcome.KeepPercent)) { return SectorFate.Kept; }
-        bool isTorn = SimDisk.Roll(random, outcome.TearPercent * 100 / Math.Max(1, 100 - outcome.KeepPercent));
-        return isTorn ? SectorFate.Torn : SectorFate.Lost;
+        if (SimDisk.ChancePercent(random, outcome.KeepPercent)) { return SectorOutcome.Kept; }
+        bool isTorn = SimDisk.ChancePercent(random, outcome.TearPercent * 100 / Math.Max(1, 100 - outcome.KeepPercent));
+        return isTorn ? SectorOutcome.Torn : SectorOutcome.Lost;
     }
 
-    private SectorFate CrashSector(Prng random, SimCrash outcome, List<byte[]?> surviving, int pageNumber, int position)
+    private SectorOutcome CrashSector(
+        Prng random, SimCrash outcome, List<byte[]?> surviving, int pageNumber, int position)
     {
-        SectorFate fate = ChooseFate(random, outcome);
-        if (fate == SectorFate.Lost) { return fate; }
+        SectorOutcome fate = ChooseSectorOutcome(random, outcome);
+        if (fate == SectorOutcome.Lost) { return fate; }
         byte[] page = surviving[pageNumber] is { } old ? [.. old] : new byte[PageBytes];
         Span<byte> sector = page.AsSpan(position, SectorBytes);
         ReadOnlySpan<byte> written = PageOf(_current, pageNumber) is { } current ? current.AsSpan(position, SectorBytes) : new byte[SectorBytes];
-        if (fate == SectorFate.Kept) { written.CopyTo(sector); }
+        if (fate == SectorOutcome.Kept) { written.CopyTo(sector); }
         else if (random.Chance(1, 2)) { random.Fill(sector); }
         else { written[..random.Below(SectorBytes)].CopyTo(sector); }
         surviving[pageNumber] = page;
         return fate;
     }
 
-    private enum SectorFate
+    private enum SectorOutcome
     {
         Lost,
         Kept,

@@ -19,7 +19,7 @@ internal sealed class SimDirectoryNode : Inode
 
     public SortedDictionary<string, Inode> Durable { get; } = new(StringComparer.Ordinal);
 
-    public void ForgetPending() => Current = new(Durable, StringComparer.Ordinal);
+    public void RevertToDurable() => Current = new(Durable, StringComparer.Ordinal);
 
     public override Inode Copy(Dictionary<Inode, Inode> copies)
     {
@@ -36,19 +36,19 @@ internal sealed class SimDirectoryNode : Inode
 /// A change to directory entries. <see cref="From"/> is null for a create or a link, <see cref="To"/> is null for a
 /// delete, and both are set for a rename.
 /// </summary>
-internal sealed record NameChange(SimDirectoryNode? From, string FromName, SimDirectoryNode? To, string ToName, Inode Node)
+internal sealed record DirectoryChange(SimDirectoryNode? From, string FromName, SimDirectoryNode? To, string ToName, Inode Node)
 {
     /// <summary>
     /// Makes the chosen changes durable, in order, along with the earlier changes to the same names. A journaling file
     /// system never persists the creation of a new "b" without the earlier rename of the old "b".
     /// </summary>
-    public static void Commit(List<NameChange> pending, Func<NameChange, bool> shouldCommit)
+    public static void Commit(List<DirectoryChange> pending, Func<DirectoryChange, bool> shouldCommit)
     {
         var names = new HashSet<(SimDirectoryNode, string)>();
         bool[] kept = new bool[pending.Count];
         for (int i = pending.Count - 1; i >= 0; i--)
         {
-            NameChange change = pending[i];
+            DirectoryChange change = pending[i];
             kept[i] = shouldCommit(change)
                 || (change.From is not null && names.Contains((change.From, change.FromName)))
                 || (change.To is not null && names.Contains((change.To, change.ToName)));
@@ -72,7 +72,7 @@ internal sealed record NameChange(SimDirectoryNode? From, string FromName, SimDi
         if (To is not null) { names(To)[ToName] = Node; }
     }
 
-    public NameChange Copy(Dictionary<Inode, Inode> copies) => new(
+    public DirectoryChange Copy(Dictionary<Inode, Inode> copies) => new(
         (SimDirectoryNode?)From?.Copy(copies), FromName, (SimDirectoryNode?)To?.Copy(copies), ToName, Node.Copy(copies));
 }
 
@@ -106,7 +106,7 @@ internal sealed class SimFile(SimDisk disk, SimFileNode node, string path, bool 
     public void DropPageCache(long offset, long length)
     {
         ThrowIfInvalid();
-        disk.ForgetCached(this, offset, length);
+        disk.DropPageCache(this, offset, length);
     }
 
     public void Write(long offset, ReadOnlySpan<byte> bytes)

@@ -237,7 +237,7 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
             ["operations"] = sum.Answered,
             ["unknown"] = sum.Unknown,
         };
-        if (violation is not null) { json["picture"] = ViolationPicture.ToJson(violation, faults()); }
+        if (violation is not null) { json["picture"] = ViolationDiagram.ToJson(violation, faults()); }
         return json;
     }
 

@@ -138,12 +138,12 @@ public interface IReadView : IStoreReader, IDisposable
     /// </summary>
     /// <param name="lower">As in <see cref="IStoreReader.OpenCursor"/>.</param>
     /// <param name="upper">As in <see cref="IStoreReader.OpenCursor"/>.</param>
-    /// <param name="skipped">
+    /// <param name="onSkippedBlock">
     /// If null, the cursor throws at a corrupt block. Otherwise a forward move skips the corrupt block, and calls this
     /// callback with the block's last key. The cursor may then return older rows that the skipped block had overwritten
     /// or deleted.
     /// </param>
-    ICursor OpenScan(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, Action<byte[]>? skipped) =>
+    ICursor OpenScan(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, Action<byte[]>? onSkippedBlock) =>
         OpenCursor(lower, upper);
 
     /// <summary>

@@ -59,7 +59,7 @@ internal static class AuditDestination
     {
         if (Platform.IsWindows) { RandomAccess.FlushToDisk(file); }
         else if (Libc.Flush(file, SyncMode.Durable) != 0 && Marshal.GetLastPInvokeError() is var error
-            && error is not (Libc.InvalidArgument or Libc.BadFile) && error != Platform.Numbers.NotSupported)
+            && error is not (Libc.InvalidArgument or Libc.BadFile) && error != Platform.Constants.NotSupported)
         {
             throw new IOException(Marshal.GetPInvokeErrorMessage(error));
         }

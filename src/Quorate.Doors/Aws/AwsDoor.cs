@@ -151,10 +151,12 @@ internal sealed class AwsDoor(
 
     // A keyspace that does not exist yet has no kind, unless it has the name of one.
     private string KeyspaceOf(DoorPort port, DoorKind kind, AwsService service) => port.SharedBy.RemoveAll(
-        name => node.Keyspaces.FindAny(name) is { } found ? found.Machine != kind.Machine.Id : name != kind.Name) switch
+        name => node.Keyspaces.FindIncludingRestoring(name) is { } found
+            ? found.Machine != kind.Machine.Id
+            : name != kind.Name) switch
     {
         [var only] => only,
-        [] when port.SharedBy.Any(name => node.Keyspaces.FindAny(name) is null) => throw Unavailable(
+        [] when port.SharedBy.Any(name => node.Keyspaces.FindIncludingRestoring(name) is null) => throw Unavailable(
             $"This port has no keyspace for {service.Title} yet. Create those that --keyspace-listen names."),
         [] => throw ServiceRefusal.NotServed(service, host.Options.AwsServices),
         _ => throw new AwsException(

@@ -88,7 +88,7 @@ internal abstract class KeyspaceHandle(ShardClient client, string name, int kind
     }
 
     /// <summary>True while a restore fills the keyspace, which clients cannot find meanwhile.</summary>
-    protected bool IsRestoring => Node.Keyspaces.FindAny(Name) is { IsRestoring: true };
+    protected bool IsRestoring => Node.Keyspaces.FindIncludingRestoring(Name) is { IsRestoring: true };
 
     /// <summary>Returns the keyspace, or null if it does not exist or is of another kind.</summary>
     /// <param name="exists">True if a keyspace has this name, so that the door can explain a null.</param>

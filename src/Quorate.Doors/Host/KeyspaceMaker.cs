@@ -24,7 +24,7 @@ internal static class KeyspaceMaker
         long began = time.GetTimestamp();
         foreach (string name in names)
         {
-            while (node.Keyspaces.FindAny(name) is null)
+            while (node.Keyspaces.FindIncludingRestoring(name) is null)
             {
                 bool? isMissing =
                     node.Level < kind.Level ? null : await IsMissingAsync(node, name, stop).ConfigureAwait(false);
@@ -35,7 +35,7 @@ internal static class KeyspaceMaker
                 await Task.Delay(isEarly ? FirstPause : Pause, time, stop).ConfigureAwait(false);
             }
 
-            if (node.Keyspaces.FindAny(name) is not null) { continue; }
+            if (node.Keyspaces.FindIncludingRestoring(name) is not null) { continue; }
             string reason = "it was deleted, so its port serves nothing until an operator creates it again: "
                 + $"quorate keyspace create {name} --kind {kind.Name}";
             log.Write(LogSeverity.Warning, "keyspace-deleted", new("keyspace", name), new("reason", reason));
@@ -52,6 +52,6 @@ internal static class KeyspaceMaker
         ShardId keeper = node.ClusterShard;
         using IReadView? view = (await node.ReadAsync(keeper, ReadLevel.Linearizable, stop).ConfigureAwait(false)).View;
         if (view is null || keeper != node.ClusterShard) { return null; }
-        return node.Keyspaces.FindAny(name) is null && !DeletedKeyspaces.Contains(view, name);
+        return node.Keyspaces.FindIncludingRestoring(name) is null && !DeletedKeyspaces.Contains(view, name);
     }
 }

@@ -64,7 +64,8 @@ internal sealed class ReadinessWaiter(INodeClient node, IStartingMember member, 
     private async ValueTask<bool> CatchUpAsync(CancellationToken stop)
     {
         // The default keyspace may have its replicas elsewhere. Other members then serve it for this one.
-        if (await node.ConfirmRemoteAsync(ShardId.First, ReadLevel.Linearizable, stop).ConfigureAwait(false) is true)
+        if (await node.ConfirmPlacedRemotelyAsync(ShardId.First, ReadLevel.Linearizable, stop).ConfigureAwait(
+            false) is true)
         {
             HasUsers = true;
         }

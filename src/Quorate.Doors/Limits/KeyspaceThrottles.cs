@@ -55,7 +55,8 @@ internal sealed class KeyspaceThrottles
         }
     }
 
-    private bool Exists(string name) => name == KeyspaceRules.DefaultName || _node.Keyspaces.FindAny(name) is not null;
+    private bool Exists(string name) =>
+        name == KeyspaceRules.DefaultName || _node.Keyspaces.FindIncludingRestoring(name) is not null;
 
     private void Sweep()
     {

@@ -124,7 +124,7 @@ internal sealed record SafetyFacts(PlacementReport Placement)
     public double LagOf(NodeId standby) => Reports?.GetValueOrDefault(standby) is not { } report
         ? double.PositiveInfinity
         : Placement.Table.All.Where(shard => Placement.Keyspaces.RoleOf(shard.Shard).StoresFiles)
-            .Where(volume => Placement.Standby.IsEstablishedOn(standby, volume.Shard))
+            .Where(volume => Placement.Standby.HasStableAssignment(standby, volume.Shard))
             .Select(volume => ReplicaOn(standby, volume.Shard)?.Lag ?? double.PositiveInfinity)
             .Append(report.StandbyLag).Max();
 

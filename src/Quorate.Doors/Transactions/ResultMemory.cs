@@ -55,7 +55,7 @@ internal sealed class ResultMemory(MemoryShare share, CancellationToken stop)
         int[] sizes =
         [
             .. lacking.Results.Select(static one =>
-                new ByteReader(one.Bytes.Span).Count(TransactionLimits.MaxResultBytes)),
+                new ByteReader(one.Bytes.Span).ReadCount(TransactionLimits.MaxResultBytes)),
         ];
         long total = sizes.Sum(static size => (long)size);
         if (total > TransactionLimits.MaxResultBytes)

@@ -128,7 +128,7 @@ public sealed class MasterKeys
         ImmutableArray<MasterKey>.Builder keys = ImmutableArray.CreateBuilder<MasterKey>();
         Span<byte> bytes = stackalloc byte[MasterKey.Length];
         int lineNumber = 0;
-        foreach (string line in TextFileDecoder.ToPem(text).Split('\n', StringSplitOptions.TrimEntries))
+        foreach (string line in TextFileDecoder.DecodePem(text).Split('\n', StringSplitOptions.TrimEntries))
         {
             lineNumber++;
             if (line.Length == 0 || line[0] == '#') { continue; }

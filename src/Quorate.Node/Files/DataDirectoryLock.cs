@@ -58,7 +58,7 @@ public sealed class DataDirectoryLock : IDisposable
             if (Libc.Lock(file, Libc.LockExclusiveNoWait) != 0)
             {
                 int errno = Marshal.GetLastPInvokeError();
-                throw errno == Platform.Numbers.WouldBlock
+                throw errno == Platform.Constants.WouldBlock
                     ? new DataDirectoryInUseException($"the data directory {root} is in use by {DescribeHolder(file)}")
                     : DiskExceptions.FromErrno(errno, "lock", path);
             }
@@ -104,7 +104,7 @@ public sealed class DataDirectoryLock : IDisposable
         int errno = Marshal.GetLastPInvokeError();
         using (file)
         {
-            throw errno == Platform.Numbers.WouldBlock
+            throw errno == Platform.Constants.WouldBlock
                 ? new DataDirectoryInUseException($"the data directory {root} is in use by {DescribeHolder(file)}")
                 : DiskExceptions.FromErrno(errno, "lock", path);
         }

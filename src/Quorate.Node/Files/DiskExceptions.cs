@@ -14,8 +14,8 @@ internal static class DiskExceptions
         Libc.AccessDenied or Libc.NotPermitted or Libc.ReadOnly or WindowsErrors.AccessDenied or WindowsErrors.WriteProtected => DiskFault.Denied,
         Libc.TooManyFiles or Libc.FileTableFull or WindowsErrors.TooManyFiles => DiskFault.TooManyFiles,
         WindowsErrors.SharingViolation or WindowsErrors.LockViolation => DiskFault.InUse,
-        _ when errno == Platform.Numbers.QuotaExceeded => DiskFault.Full,
-        _ when errno == Platform.Numbers.NotEmpty => DiskFault.Exists,
+        _ when errno == Platform.Constants.QuotaExceeded => DiskFault.Full,
+        _ when errno == Platform.Constants.NotEmpty => DiskFault.Exists,
         _ => DiskFault.Failed,
     };
 
@@ -24,7 +24,7 @@ internal static class DiskExceptions
     // For link(2), EPERM means that the file system does not support hard links, or that the kernel allows only the
     // file's owner to create them (fs.protected_hardlinks).
     public static DiskException FromLinkError(int errno, string path) => Create(
-        errno == Platform.Numbers.NotSupported || errno is Libc.CrossDevice or Libc.NotPermitted or Libc.TooManyLinks
+        errno == Platform.Constants.NotSupported || errno is Libc.CrossDevice or Libc.NotPermitted or Libc.TooManyLinks
             or WindowsErrors.OtherDevice or WindowsErrors.InvalidFunction or WindowsErrors.TooManyLinks or WindowsErrors.NotSupported ? DiskFault.CannotLink : FaultOf(errno),
         errno, "link", path);
 

@@ -48,13 +48,13 @@ internal static partial class Libc
 
     // O_DIRECTORY is omitted: its value differs between CPU architectures, and it is not needed to open a directory for
     // reading.
-    public static SafeFileHandle OpenDirectory(string path) => Open(path, Platform.Numbers.CloseOnExec);
+    public static SafeFileHandle OpenDirectory(string path) => Open(path, Platform.Constants.CloseOnExec);
 
-    public static SafeFileHandle OpenToRead(string path) => Open(path, Platform.Numbers.CloseOnExec);
+    public static SafeFileHandle OpenToRead(string path) => Open(path, Platform.Constants.CloseOnExec);
 
     public static SafeFileHandle OpenOrCreate(string path)
     {
-        SafeFileHandle file = Open(path, Platform.Numbers.CloseOnExec | ReadWrite);
+        SafeFileHandle file = Open(path, Platform.Constants.CloseOnExec | ReadWrite);
         if (!file.IsInvalid || Marshal.GetLastPInvokeError() != NoEntry) { return file; }
         file.Dispose();
 
@@ -62,19 +62,19 @@ internal static partial class Libc
         file = Create(path, OwnerOnly);
         if (file.IsInvalid) { return file; }
         file.Dispose();
-        return Open(path, Platform.Numbers.CloseOnExec | ReadWrite);
+        return Open(path, Platform.Constants.CloseOnExec | ReadWrite);
     }
 
     /// <summary>Syncs a file or a directory. Returns 0 on success. Otherwise returns -1 and sets errno.</summary>
     public static int Flush(SafeFileHandle file, SyncMode mode)
     {
         if (!Platform.HasFullSync || mode != SyncMode.Durable) { return Sync(file); }
-        while (Control(file, Platform.Numbers.FullSync) != 0)
+        while (Control(file, Platform.Constants.FullSync) != 0)
         {
             // Fall back to fsync only if the file system does not support F_FULLFSYNC. After an I/O error, fsync could
             // falsely report success.
             int errno = Marshal.GetLastPInvokeError();
-            if (errno is InvalidArgument or InappropriateIoctl || errno == Platform.Numbers.NotSupported)
+            if (errno is InvalidArgument or InappropriateIoctl || errno == Platform.Constants.NotSupported)
             {
                 return Sync(file);
             }
@@ -89,7 +89,7 @@ internal static partial class Libc
     public static unsafe long OpenFilesLimit()
     {
         nuint* limits = stackalloc nuint[4]; // An oversized buffer for struct rlimit. The soft limit comes first.
-        bool isKnown = GetLimit(Platform.Numbers.OpenFilesLimit, limits) == 0 && limits[0] <= int.MaxValue;
+        bool isKnown = GetLimit(Platform.Constants.OpenFilesLimit, limits) == 0 && limits[0] <= int.MaxValue;
         return isKnown ? (long)limits[0] : -1;
     }
 
@@ -123,7 +123,7 @@ internal static partial class Libc
     /// Configures glibc's malloc to return large blocks to the operating system immediately, and not to create arenas
     /// for new threads. By default, each arena stays at its peak size.
     /// </summary>
-    public static unsafe void KeepHeapSmall()
+    public static unsafe void LimitMallocRetention()
     {
         const int MmapThreshold = -3;
         const int ArenaMax = -8;
@@ -148,14 +148,14 @@ internal static partial class Libc
     public static long MillisecondsSinceBoot() => Platform.IsWindows
         // This counter keeps running while the machine sleeps.
         ? Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1000)
-        : ReadClock(Platform.Numbers.BootClock).Ticks / TimeSpan.TicksPerMillisecond;
+        : ReadClock(Platform.Constants.BootClock).Ticks / TimeSpan.TicksPerMillisecond;
 
     /// <summary>
     /// Returns this thread's CPU time. On Windows it returns elapsed time instead, because the resolution of thread CPU
     /// time is too low there.
     /// </summary>
     public static TimeSpan ThreadCpuTime() =>
-        Platform.IsWindows ? Stopwatch.GetElapsedTime(0) : ReadClock(Platform.Numbers.ThreadClock);
+        Platform.IsWindows ? Stopwatch.GetElapsedTime(0) : ReadClock(Platform.Constants.ThreadClock);
 
     // This method must not be inlined. An import without a GC transition is bound as soon as its caller is compiled,
     // and that binding would fail on Windows.
@@ -201,7 +201,11 @@ internal static partial class Libc
     public static unsafe (long Total, long Free) CountInodes(string path)
     {
         long* fields = stackalloc long[32]; // An oversized buffer for the 64-bit struct statvfs.
-        if (!Platform.HasInodes || !Environment.Is64BitProcess || StatFileSystem(path, fields) != 0) { return default; }
+        if (!Platform.HasLinuxStatCalls || !Environment.Is64BitProcess || StatFileSystem(path, fields) != 0)
+        {
+            return default;
+        }
+
         (long total, long free) = (fields[5], fields[7]);
         return total > 0 && free >= 0 && free <= total ? (total, free) : default;
     }

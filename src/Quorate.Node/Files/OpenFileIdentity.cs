@@ -21,8 +21,8 @@ internal sealed partial class OpenFileIdentity
     // older C libraries have no wrapper for it.
     private static readonly nint StatxSyscallNumber = RuntimeInformation.ProcessArchitecture switch
     {
-        Architecture.X64 when Platform.HasInodes => 332,
-        Architecture.Arm64 when Platform.HasInodes => 291,
+        Architecture.X64 when Platform.HasLinuxStatCalls => 332,
+        Architecture.Arm64 when Platform.HasLinuxStatCalls => 291,
         _ => 0,
     };
 
@@ -53,7 +53,7 @@ internal sealed partial class OpenFileIdentity
         if (!Platform.IsWindows)
         {
             int errno = Libc.Access(path, mode: 0) == 0 ? 0 : Marshal.GetLastPInvokeError();
-            return errno is Libc.NoEntry or Libc.NotDirectory || errno == Platform.Numbers.StaleHandle;
+            return errno is Libc.NoEntry or Libc.NotDirectory || errno == Platform.Constants.StaleHandle;
         }
 
         try { return !WindowsFiles.Exists(path); }

@@ -61,7 +61,7 @@ internal static class TextFileDecoder
     /// Decodes a PEM file. Invalid bytes become replacement characters instead of causing an error, because PEM ignores
     /// any text outside its blocks.
     /// </summary>
-    public static string ToPem(ReadOnlyMemory<byte> file)
+    public static string DecodePem(ReadOnlyMemory<byte> file)
     {
         Encoding encoding = DetectEncodingAndStripBom(ref file);
         return WithReplacementFallback(encoding).GetString(file.Span);

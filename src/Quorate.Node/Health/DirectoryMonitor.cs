@@ -21,7 +21,7 @@ internal sealed class DirectoryMonitor(string root, NodeCore core, WriteAheadLog
 
     // The maximum number of files that the monitor keeps open. A replaced file can be detected only if the original is
     // open. Files beyond this limit are only checked for existence.
-    private readonly long _maxOpen = Platform.HasInodes ? Math.Clamp(OpenFiles.Limit() / 32, 0, 2048) : 0;
+    private readonly long _maxOpen = Platform.HasLinuxStatCalls ? Math.Clamp(OpenFiles.Limit() / 32, 0, 2048) : 0;
     private readonly Dictionary<RequiredFile, (SafeFileHandle File, OpenFileIdentity Name)> _openFiles = [];
     private readonly Lock _gate = new();
     private IEnumerator<RequiredFile>? _scan;

@@ -15,7 +15,7 @@ internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor sp
     private readonly (long Turns, int Seconds)[] _progress = new (long, int)[loops.All.Length];
     // The longest time, in seconds, for which any event loop has currently made no progress. The time is measured by
     // counting checks instead of reading a clock, so a suspended process does not look stalled.
-    private volatile int _secondsWithoutTurn;
+    private volatile int _secondsWithoutProgress;
 
     /// <summary>The health checks that the protocol servers (doors) have added.</summary>
     public ConcurrentQueue<Func<IEnumerable<HealthProblem>>> DoorChecks { get; } = new();
@@ -39,7 +39,7 @@ internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor sp
             problems.Add(new(HealthProblem.DiskSync, "the disk is stalled: an fsync of the log has not returned"));
         }
 
-        if (_secondsWithoutTurn >= NodeLoop.StallSeconds)
+        if (_secondsWithoutProgress >= NodeLoop.StallSeconds)
         {
             problems.Add(new(HealthProblem.BackgroundTasks, "a loop is stalled"));
         }
@@ -68,6 +68,6 @@ internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor sp
                 LogSeverity.Error, "loop-stalled", new LogField("seconds", seconds), new LogField("loop", loop.Index));
         }
 
-        _secondsWithoutTurn = _progress.Max(static loop => loop.Seconds);
+        _secondsWithoutProgress = _progress.Max(static loop => loop.Seconds);
     }
 }

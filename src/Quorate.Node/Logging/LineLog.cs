@@ -20,13 +20,13 @@ public enum LogFormat
 
 /// <summary>
 /// Writes log lines to streams, such as standard error or files. The writes happen on a dedicated thread, so that a
-/// blocked stream does not block callers. While <see cref="MaxWaiting"/> lines are queued, new lines are dropped and
+/// blocked stream does not block callers. While <see cref="MaxQueuedLines"/> lines are queued, new lines are dropped and
 /// counted.
 /// </summary>
 public sealed class LineLog : INodeLog, IDisposable
 {
     /// <summary>The maximum number of queued lines.</summary>
-    public const int MaxWaiting = 1000;
+    public const int MaxQueuedLines = 1000;
 
     private readonly object _gate = new();
     private readonly Queue<string> _lines = new();
@@ -69,7 +69,7 @@ public sealed class LineLog : INodeLog, IDisposable
         lock (_gate)
         {
             if (_isClosed) { return; }
-            if (_lines.Count >= MaxWaiting)
+            if (_lines.Count >= MaxQueuedLines)
             {
                 _dropped++;
                 return;

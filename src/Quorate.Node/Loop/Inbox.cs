@@ -19,12 +19,13 @@ internal enum InboxKind : byte
 /// <param name="Subject">The request, peer link, log batch, job, action or call.</param>
 /// <param name="Detail">The connection on which a frame arrived, or the exception of a failed job.</param>
 /// <param name="Frame">The frame that a peer sent.</param>
-/// <param name="Share">
+/// <param name="FrameByteShare">
 /// This loop's share of the frame's bytes. After the loop has handled the frame, it releases these bytes from the
 /// link's limit on buffered input.
 /// </param>
 internal readonly record struct InboxItem(
-    InboxKind Kind, object? Subject = null, object? Detail = null, ReadOnlyMemory<byte> Frame = default, int Share = 0);
+    InboxKind Kind, object? Subject = null, object? Detail = null, ReadOnlyMemory<byte> Frame = default,
+    int FrameByteShare = 0);
 
 /// <summary>
 /// The work queue of one event loop. Any thread may post items, and each iteration of the loop (a turn) takes all items
@@ -87,7 +88,7 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     /// True if the thread that is running the loop inline should also handle the queued items, because that is faster
     /// than waking the owner.
     /// </summary>
-    public bool HasFewItems
+    public bool ShouldContinueInline
     {
         get { lock (_gate) { return !_mustPause
             && (_count is 1 or 2 || (_count > 0 && DoorThread.AllowsInlineWork)); } }

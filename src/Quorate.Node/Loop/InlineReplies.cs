@@ -17,14 +17,14 @@ namespace Quorate.Node.Loop;
 internal static class InlineReplies
 {
     // The replies that a protocol server thread may keep. The thread pool writes further replies in parallel.
-    private const int MaxOnDoorThread = 64;
+    private const int MaxRepliesOnServerThread = 64;
     private const int GroupSize = 32;
     private const long CooldownMilliseconds = 1000;
 
     private static readonly BoundedPool<Group> SpareGroups = new();
 
     // When a reply last waited for the disk, in Environment.TickCount64.
-    private static long _lastWait = -CooldownMilliseconds;
+    private static long _lastDiskWait = -CooldownMilliseconds;
 
     [ThreadStatic]
     private static bool _isRunningInline;
@@ -80,8 +80,8 @@ internal static class InlineReplies
         }
 
         if (mayGroup && _group is not null) { return false; }
-        if (kept.Count >= (DoorThread.AllowsInlineWork && !readsDisk ? MaxOnDoorThread : 1)) { return false; }
-        if (mayRead && !DoorThread.AllowsInlineWork && Environment.TickCount64 - Volatile.Read(ref _lastWait) < CooldownMilliseconds) { return false; }
+        if (kept.Count >= (DoorThread.AllowsInlineWork && !readsDisk ? MaxRepliesOnServerThread : 1)) { return false; }
+        if (mayRead && !DoorThread.AllowsInlineWork && Environment.TickCount64 - Volatile.Read(ref _lastDiskWait) < CooldownMilliseconds) { return false; }
         kept.Add(completed);
         _hasKeptWriteReply = mayGroup;
         return true;
@@ -129,7 +129,7 @@ internal static class InlineReplies
     public static void OnBlocking()
     {
         if (_running is null) { return; }
-        Volatile.Write(ref _lastWait, Environment.TickCount64);
+        Volatile.Write(ref _lastDiskWait, Environment.TickCount64);
         PassToPool();
     }
 

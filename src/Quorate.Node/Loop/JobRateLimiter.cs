@@ -20,7 +20,7 @@ internal sealed class JobRateLimiter : IDisposable
     // Returns how far flushes and compactions are behind; see RateSample.Pressure.
     private readonly Func<int> _pressure;
     // The number of the log's fsyncs and their total duration in TimeSpan ticks, as of the last sample.
-    private readonly long[] _lastSyncs = new long[2];
+    private readonly long[] _lastSyncTotals = new long[2];
     private long _sampledAt;
     private long _bytes; // The bytes written since the last sample.
     private long _rate = RateTuner.Unlimited;
@@ -101,9 +101,9 @@ internal sealed class JobRateLimiter : IDisposable
         TimeSpan period = TimeSpan.FromMilliseconds(Milliseconds - _sampledAt);
         _sampledAt = Milliseconds;
         LatencySummary syncs = _syncs.Read();
-        long count = syncs.Count - _lastSyncs[0];
-        long ticks = syncs.Total.Ticks - _lastSyncs[1];
-        (_lastSyncs[0], _lastSyncs[1]) = (syncs.Count, syncs.Total.Ticks);
+        long count = syncs.Count - _lastSyncTotals[0];
+        long ticks = syncs.Total.Ticks - _lastSyncTotals[1];
+        (_lastSyncTotals[0], _lastSyncTotals[1]) = (syncs.Count, syncs.Total.Ticks);
         TimeSpan mean = count > 0 ? new TimeSpan(ticks / count) : TimeSpan.Zero;
         (_rate, _bytes) = (_tuner.Next(new(_pressure(), count, mean, _bytes, period)), 0);
         if (_rate == RateTuner.Unlimited) { _nextWriteAt = 0; }

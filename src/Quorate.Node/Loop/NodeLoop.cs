@@ -19,7 +19,7 @@ internal sealed class NodeLoop : INodeHost
     // second.
     public const int StallSeconds = 5;
 
-    private const int MaxDoorThreadTurns = 8;
+    private const int MaxServerThreadTurns = 8;
     // CPU time is measured once in this many turns. The number is prime, so that the sampling does not synchronize with
     // short, repeating patterns of turns.
     private const int TurnsPerSample = 13;
@@ -43,7 +43,7 @@ internal sealed class NodeLoop : INodeHost
     private long _cpuTicks;
     private TimeSpan _pendingSleep;
     // Counts down from TicksAfterJob. While the count is positive, even an idle loop runs each tick on time.
-    private int _promptTicksLeft;
+    private int _onTimeTicksLeft;
 
     public NodeLoop(NodeLoops loops, int index, NodeRuntimeOptions options, LargeCommandLock largeLock)
     {
@@ -86,7 +86,7 @@ internal sealed class NodeLoop : INodeHost
 
     bool INodeHost.IsSkipping => _loops.IsSkipping;
 
-    private bool MayPostponeTicks => _promptTicksLeft == 0 && _loop.IsDormant;
+    private bool MayPostponeTicks => _onTimeTicksLeft == 0 && _loop.IsDormant;
 
     public void Prepare(ShardLoop loop)
     {
@@ -145,8 +145,8 @@ internal sealed class NodeLoop : INodeHost
         DoorThread.IsRunningLoop = true;
         try
         {
-            int maxTurns = DoorThread.AllowsInlineWork ? MaxDoorThreadTurns : 3;
-            for (int turn = 0; turn < maxTurns && (hasMore || Inbox.HasFewItems) && !Context.HasFailed; turn++)
+            int maxTurns = DoorThread.AllowsInlineWork ? MaxServerThreadTurns : 3;
+            for (int turn = 0; turn < maxTurns && (hasMore || Inbox.ShouldContinueInline) && !Context.HasFailed; turn++)
             {
                 hasMore = RunTurn(Inbox.TakeInline());
                 if (!_loop.IsBusy) { continue; }
@@ -252,7 +252,7 @@ internal sealed class NodeLoop : INodeHost
 
         // The ticks run before the items, so that a request that was queued during a pause sees the current time.
         int ticks = _clock.TakeDue();
-        _promptTicksLeft = Math.Max(0, _promptTicksLeft - ticks);
+        _onTimeTicksLeft = Math.Max(0, _onTimeTicksLeft - ticks);
         for (int i = 0; i < ticks; i++)
         {
             _loop.Tick(_loops.WallClock.GetUtcNow().ToUnixTimeMilliseconds(), Libc.MillisecondsSinceBoot());
@@ -302,7 +302,7 @@ internal sealed class NodeLoop : INodeHost
             case InboxKind.Frame: Receive((PeerLink)item.Subject!, (PeerConnection)item.Detail!, item); break;
             case InboxKind.Persisted: _loop.Persisted((LogBatch)item.Subject!); break;
             case InboxKind.JobDone:
-                _promptTicksLeft = TicksAfterJob;
+                _onTimeTicksLeft = TicksAfterJob;
                 _loop.JobDone((NodeJob)item.Subject!, (Exception?)item.Detail);
                 break;
             case InboxKind.Action: ((Action)item.Subject!)(); break;
@@ -319,7 +319,7 @@ internal sealed class NodeLoop : INodeHost
             link.Detach(connection, "sent a malformed frame");
         }
 
-        link.Release(item.Share);
+        link.Release(item.FrameByteShare);
     }
 
     private void Call(ILoopCall call)
@@ -331,7 +331,7 @@ internal sealed class NodeLoop : INodeHost
         }
 
         _callsAwaitingPause.Add(call);
-        _loops.Core.RunInControlTurn(() =>
+        _loops.Core.RunWithLoopsPaused(() =>
         {
             _callsAwaitingPause.Remove(call);
             call.Run();

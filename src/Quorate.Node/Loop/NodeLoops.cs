@@ -156,7 +156,7 @@ internal sealed class NodeLoops : IPeerReceiver
             left -= share;
             NodeLoop loop = PopHighest(ref loops);
             var item = new InboxItem(InboxKind.Frame, link, connection, frame, share);
-            if (loop.Inbox.PostFrame(item, mayInline: loop == System && !connection.Reader.HasMore))
+            if (loop.Inbox.PostFrame(item, mayInline: loop == System && !connection.Reader.HasBufferedBytes))
             {
                 loop.RunInline();
             }

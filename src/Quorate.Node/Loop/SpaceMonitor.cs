@@ -96,7 +96,7 @@ internal sealed class SpaceMonitor : IDisposable
     }
 
     // Returns true if a volume may write this many bytes. The call may block on the disk. Thread-safe.
-    public bool Admits(long bytes)
+    public bool AdmitsWrite(long bytes)
     {
         if (Interlocked.Add(ref _volumeBytes, bytes) >= BytesPerCheck)
         {

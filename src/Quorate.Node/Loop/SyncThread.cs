@@ -25,7 +25,7 @@ internal sealed class SyncThread
 
     // The minimum length of the intervals over which the write-ahead log measures its usage to decide whether to
     // shrink.
-    private static readonly TimeSpan ShrinkPeriod = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ShrinkCheckInterval = TimeSpan.FromSeconds(15);
 
     // The limit on consecutive fsyncs on a protocol server thread, which must return to its clients.
     private const int MaxInlineSyncs = 16;
@@ -55,7 +55,7 @@ internal sealed class SyncThread
     private Thread? _segmentThread;
     private long _syncs;
     private long _cpuTicks;
-    private long _periodBegan = Stopwatch.GetTimestamp();
+    private long _lastShrinkCheck = Stopwatch.GetTimestamp();
     private TimeSpan _lastSyncDuration;
     private volatile bool _hasFailed; // Never becomes false again.
 
@@ -84,7 +84,7 @@ internal sealed class SyncThread
     /// </summary>
     public TimeSpan CpuTime => new(Volatile.Read(ref _cpuTicks));
 
-    private bool IsPeriodOver => Stopwatch.GetElapsedTime(_periodBegan) >= ShrinkPeriod;
+    private bool IsShrinkCheckDue => Stopwatch.GetElapsedTime(_lastShrinkCheck) >= ShrinkCheckInterval;
 
     public void Start() => _thread.Start();
 
@@ -226,10 +226,10 @@ internal sealed class SyncThread
     {
         try
         {
-            if (IsPeriodOver)
+            if (IsShrinkCheckDue)
             {
-                _periodBegan = Stopwatch.GetTimestamp();
-                _log.EndPeriod();
+                _lastShrinkCheck = Stopwatch.GetTimestamp();
+                _log.CheckForShrinking();
             }
 
             if (_log.TryShrink()) { RequestPrepare(); }
@@ -256,14 +256,14 @@ internal sealed class SyncThread
             while ((_waiting.Count == 0 || _isClaimed) && !_hasFailed)
             {
                 if (_isStopping && !_isClaimed) { return false; }
-                if ((_mustPrepare || IsPeriodOver) && !_isClaimed)
+                if ((_mustPrepare || IsShrinkCheckDue) && !_isClaimed)
                 {
                     _mustPrepare = false;
                     return true;
                 }
 
                 _isSleeping = true;
-                Monitor.Wait(_gate, ShrinkPeriod / 3);
+                Monitor.Wait(_gate, ShrinkCheckInterval / 3);
                 _isSleeping = false;
             }
 

@@ -18,7 +18,7 @@ internal sealed class TurnTimes
     public long TurnStart { get; private set; }
 
     // True if fast requests get timings too, which tracing requires. May be set from any thread.
-    public bool TimesAllRequests { get; set; }
+    public bool RecordsAllRequests { get; set; }
 
     public void BeginTurn() => (TurnStart, _completedAt) = (Stopwatch.GetTimestamp(), 0);
 
@@ -33,7 +33,7 @@ internal sealed class TurnTimes
 
     public void Applied(ShardId shard, LogIndex index)
     {
-        if (_shards.TryGetValue(shard, out EntryTimes? times)) { times.Applied(Done, index); }
+        if (_shards.TryGetValue(shard, out EntryTimes? times)) { times.Applied(CompletionTimestamp, index); }
     }
 
     // Returns the timestamps of an entry. The first call for a shard enlarges the number of entries whose timestamps
@@ -52,11 +52,12 @@ internal sealed class TurnTimes
     // Returns null if the request succeeded quickly and tracing is off.
     public RequestTimes? TimesOf(
         ShardId shard, LogIndex entry, RequestOutcome outcome, long submitted, long dequeued) =>
-        Done - submitted < RequestTimes.SlowTicks && outcome == RequestOutcome.Done && !TimesAllRequests
+        CompletionTimestamp - submitted < RequestTimes.SlowThresholdTicks && outcome == RequestOutcome.Done
+            && !RecordsAllRequests
             ? null
             : BuildTimes(shard, entry, outcome, submitted, dequeued);
 
-    private long Done => _completedAt == 0 ? _completedAt = Stopwatch.GetTimestamp() : _completedAt;
+    private long CompletionTimestamp => _completedAt == 0 ? _completedAt = Stopwatch.GetTimestamp() : _completedAt;
 
     private RequestTimes BuildTimes(
         ShardId shard, LogIndex entry, RequestOutcome outcome, long submitted, long dequeued)

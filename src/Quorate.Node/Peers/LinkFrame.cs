@@ -42,13 +42,13 @@ internal static class LinkFrame
 
     // Appends a frame with zeroed checksums. WriteChecksums computes the CRCs later, on the thread that writes the
     // frame to the socket.
-    public static void Append(ByteWriter to, LinkFrameKind kind, ReadOnlySpan<byte> payload)
+    public static void Append(ByteWriter destination, LinkFrameKind kind, ReadOnlySpan<byte> payload)
     {
-        to.U32((uint)payload.Length + 1);
-        to.U32(0);
-        to.U32(0);
-        to.U8((byte)((Version << 4) | (byte)kind));
-        to.Raw(payload);
+        destination.U32((uint)payload.Length + 1);
+        destination.U32(0);
+        destination.U32(0);
+        destination.U8((byte)((Version << 4) | (byte)kind));
+        destination.Raw(payload);
     }
 
     // Returns the size, including the header, of a frame that Append has written.
@@ -118,14 +118,14 @@ internal sealed class LinkFrameReader(Stream stream)
     public long BytesRead { get; private set; }
 
     // True if at least a part of the next frame is already buffered.
-    public bool HasMore => _end > _start;
+    public bool HasBufferedBytes => _end > _start;
 
     // Reads the next frame. Returns false if the other side closed the connection between two frames.
     public bool TryRead(int maxPayload, out LinkFrameKind kind, out ReadOnlyMemory<byte> payload)
     {
         kind = default;
         payload = default;
-        if (!Fill(LinkFrame.HeaderBytes, mayEnd: true)) { return false; }
+        if (!Fill(LinkFrame.HeaderBytes, allowsEndOfStream: true)) { return false; }
 
         Span<byte> header = stackalloc byte[LinkFrame.HeaderBytes];
         _buffer.AsSpan(_start, LinkFrame.HeaderBytes).CopyTo(header);
@@ -139,7 +139,7 @@ internal sealed class LinkFrameReader(Stream stream)
     // Fills the span with unframed bytes, such as the magic number before a connection's first frame.
     public void ReadRaw(Span<byte> bytes)
     {
-        Fill(bytes.Length, mayEnd: false);
+        Fill(bytes.Length, allowsEndOfStream: false);
         _buffer.AsSpan(_start, bytes.Length).CopyTo(bytes);
         _start += bytes.Length;
     }
@@ -165,14 +165,14 @@ internal sealed class LinkFrameReader(Stream stream)
             }
             else
             {
-                Fill(1, mayEnd: false);
+                Fill(1, allowsEndOfStream: false);
             }
         }
 
         return bytes;
     }
 
-    private bool Fill(int count, bool mayEnd)
+    private bool Fill(int count, bool allowsEndOfStream)
     {
         if (_end - _start >= count) { return true; }
         _buffer.AsSpan(_start, _end - _start).CopyTo(_buffer);
@@ -183,7 +183,7 @@ internal sealed class LinkFrameReader(Stream stream)
             int read = stream.Read(_buffer.AsSpan(_end));
             if (read == 0)
             {
-                return mayEnd && _end == 0 ? false : throw new PeerProtocolException("the connection ended inside a frame");
+                return allowsEndOfStream && _end == 0 ? false : throw new PeerProtocolException("the connection ended inside a frame");
             }
 
             BytesRead += read;
@@ -193,9 +193,9 @@ internal sealed class LinkFrameReader(Stream stream)
         return true;
     }
 
-    private int ReadSome(Span<byte> into)
+    private int ReadSome(Span<byte> destination)
     {
-        int read = stream.Read(into);
+        int read = stream.Read(destination);
         if (read == 0) { throw new PeerProtocolException("the connection ended inside a frame"); }
         BytesRead += read;
         return read;

@@ -43,7 +43,7 @@ internal sealed class PeerConnection : IDisposable
     // period in which a frame was routed there. Only the connection's reader thread uses this property.
     public long LastLivenessPeriod { get; set; } = -1;
 
-    public long MillisecondsSilent => Environment.TickCount64 - Volatile.Read(ref _lastReceivedAt);
+    public long MillisecondsSinceLastReceive => Environment.TickCount64 - Volatile.Read(ref _lastReceivedAt);
 
     // The kernel's estimate of the round-trip time; null if it is not available.
     public TimeSpan? RoundTrip
@@ -78,11 +78,11 @@ internal sealed class PeerConnection : IDisposable
     public void RecordRemoteAddress() => Remote = _socket.RemoteEndPoint?.ToString() ?? "?";
 
     // Ends the handshake, and replaces its deadline with an idle timeout.
-    public void CompleteHandshake(TimeSpan idle)
+    public void CompleteHandshake(TimeSpan idleTimeout)
     {
         _deadline.Dispose();
-        _socket.ReceiveTimeout = (int)idle.TotalMilliseconds;
-        _socket.SendTimeout = (int)idle.TotalMilliseconds;
+        _socket.ReceiveTimeout = (int)idleTimeout.TotalMilliseconds;
+        _socket.SendTimeout = (int)idleTimeout.TotalMilliseconds;
         LimitUnsentBytes();
         MarkReceived();
     }
@@ -95,7 +95,7 @@ internal sealed class PeerConnection : IDisposable
         const int Tcp = 6; // IPPROTO_TCP.
         const int NotSentLowWater = 25; // TCP_NOTSENT_LOWAT.
         if (!Platform.HasEpoll) { return; }
-        try { _socket.SetRawSocketOption(Tcp, NotSentLowWater, BitConverter.GetBytes(2 * SendQueue.SliceBytes)); }
+        try { _socket.SetRawSocketOption(Tcp, NotSentLowWater, BitConverter.GetBytes(2 * SendQueue.BatchBytes)); }
         catch (SocketException)
         {
             // Some sandboxes do not support this socket option. The link works without the option.

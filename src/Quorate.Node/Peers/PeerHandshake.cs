@@ -124,16 +124,16 @@ internal static class PeerHandshake
     // Returns the dialer, or null if the dialer only sent a question, which has then been answered.
     public static PeerCaller? Accept(
         Stream stream, LinkFrameReader reader, PeerIdentity self, Func<NodeId, bool> isPeer,
-        Func<ReadOnlyMemory<byte>, byte[]>? answer, Func<PeerPurpose, bool> acceptsPurpose)
+        Func<ReadOnlyMemory<byte>, byte[]>? questionHandler, Func<PeerPurpose, bool> acceptsPurpose)
     {
         ExpectMagic(reader);
         (LinkFrameKind kind, ReadOnlyMemory<byte> frame) = Read(reader, MaxPayload);
         PeerPurpose purpose = kind == LinkFrameKind.Question ? PurposeOf(frame.Span) : PeerPurpose.Link;
         bool isForCalls = purpose != PeerPurpose.Link && acceptsPurpose(purpose);
-        if (kind == LinkFrameKind.Question && !isForCalls && answer is not null)
+        if (kind == LinkFrameKind.Question && !isForCalls && questionHandler is not null)
         {
             var reply = new ByteWriter();
-            reply.Raw(answer(frame));
+            reply.Raw(questionHandler(frame));
             Send(stream, withMagic: true, LinkFrameKind.Answer, reply);
             return null;
         }

@@ -20,7 +20,7 @@ internal sealed class PeerLink
     // A caller of Send writes a frame of up to this size to the socket directly, because checksumming and copying such
     // a frame costs less than waking the writer thread.
     private const int MaxDirectBytes = 32 * 1024;
-    private const int SmallBytes = 4096;
+    private const int MaxSmallFrameBytes = 4096;
 
     private readonly object _gate = new();
     private readonly object _receiveGate = new();
@@ -35,11 +35,11 @@ internal sealed class PeerLink
     private PeerConnection? _connection;
 
     // While this flag is true, the writer thread is idle, so a caller of Send may write to the socket under _gate.
-    private bool _writerWaits;
+    private bool _isWriterWaiting;
     private bool _hasReportedLoss;
     private bool _isClosing;
     private bool _isAborted;
-    private bool _readerWaits;
+    private bool _isReaderWaiting;
     private long _waitingReceiveBytes; // Received bytes that no event loop has handled yet. Guarded by _receiveGate.
     private long _sentBytes;
     private long _sentFrames;
@@ -102,12 +102,12 @@ internal sealed class PeerLink
         Invariant.Holds(frame.Length <= _options.MaxFrameBytes, $"a frame of {frame.Length} bytes for {Peer}");
         lock (_gate)
         {
-            bool isWriterIdle = _writerWaits && !_queue.HasFrames;
+            bool isWriterIdle = _isWriterWaiting && !_queue.HasFrames;
             if (_connection is not null && !_isClosing && _queue.TryAdd(LinkFrameKind.Node, frame, isSystem))
             {
                 _sentFrames++;
                 if (isWriterIdle && frame.Length <= MaxDirectBytes && TrySendDirectly(_connection)) { return; }
-                if (_writerWaits) { Monitor.PulseAll(_gate); }
+                if (_isWriterWaiting) { Monitor.PulseAll(_gate); }
                 return;
             }
 
@@ -136,7 +136,7 @@ internal sealed class PeerLink
             // of its previous incarnation.
             replaced = _connection;
             if (replaced is not null && replaced.Incarnation != connection.Incarnation &&
-                replaced.MillisecondsSilent < 2 * _options.PingInterval.TotalMilliseconds)
+                replaced.MillisecondsSinceLastReceive < 2 * _options.PingInterval.TotalMilliseconds)
             {
                 return PeerRefusal.DuplicateNode;
             }
@@ -222,7 +222,7 @@ internal sealed class PeerLink
         {
             Invariant.Holds(bytes <= _waitingReceiveBytes, $"{bytes} of {_waitingReceiveBytes} bytes from {Peer}");
             _waitingReceiveBytes -= bytes;
-            if (_readerWaits) { Monitor.PulseAll(_receiveGate); }
+            if (_isReaderWaiting) { Monitor.PulseAll(_receiveGate); }
         }
     }
 
@@ -274,15 +274,15 @@ internal sealed class PeerLink
     private void ReserveReceiveBytes(int bytes)
     {
         // Small frames, such as heartbeats, votes and acknowledgements, get extra room that large frames cannot fill.
-        long limit = _options.ReceiveQueueBytes + (bytes <= SmallBytes ? _options.ReceiveQueueBytes / 16L : 0);
+        long limit = _options.ReceiveQueueBytes + (bytes <= MaxSmallFrameBytes ? _options.ReceiveQueueBytes / 16L : 0);
         lock (_receiveGate)
         {
             // If no bytes are waiting, a frame of any size is admitted.
             while (!_isAborted && _waitingReceiveBytes > 0 && _waitingReceiveBytes + bytes > limit)
             {
-                _readerWaits = true;
+                _isReaderWaiting = true;
                 Monitor.Wait(_receiveGate);
-                _readerWaits = false;
+                _isReaderWaiting = false;
             }
 
             _waitingReceiveBytes += bytes;
@@ -295,7 +295,7 @@ internal sealed class PeerLink
     private bool TrySendDirectly(PeerConnection connection)
     {
         if (!connection.CanSendWithoutWaiting) { return false; }
-        ReadOnlySpan<byte> frame = _queue.ChecksumOnlyFrame();
+        ReadOnlySpan<byte> frame = _queue.PrepareDirectSend();
         if (!_queue.MarkSent(connection.SendWithoutWaiting(frame))) { return false; }
         Interlocked.Add(ref _sentBytes, frame.Length);
         _directFrames++;
@@ -306,7 +306,7 @@ internal sealed class PeerLink
     {
         try
         {
-            while (NextBatch(out PeerConnection? connection, out FrameSlice slice))
+            while (NextBatch(out PeerConnection? connection, out FrameBatch slice))
             {
                 if (_receiver.IsStalled) { DisconnectWhileStalled(connection); }
                 else if (connection is not null) { WriteBatch(connection, slice); }
@@ -324,7 +324,7 @@ internal sealed class PeerLink
         _closeCalls(Peer);
     }
 
-    private void WriteBatch(PeerConnection connection, FrameSlice slice)
+    private void WriteBatch(PeerConnection connection, FrameBatch slice)
     {
         try
         {
@@ -342,7 +342,7 @@ internal sealed class PeerLink
 
     // Waits until there are frames or a ping is due, and takes the next batch of frames. Returns false once the link is
     // closing and its queue is empty.
-    private bool NextBatch(out PeerConnection? connection, out FrameSlice slice)
+    private bool NextBatch(out PeerConnection? connection, out FrameBatch slice)
     {
         (connection, slice) = (null, default);
         lock (_gate)
@@ -356,9 +356,9 @@ internal sealed class PeerLink
                     return false;
                 }
 
-                _writerWaits = true;
+                _isWriterWaiting = true;
                 bool wasWoken = Monitor.Wait(_gate, _options.PingInterval);
-                _writerWaits = false;
+                _isWriterWaiting = false;
                 if (wasWoken || _queue.HasFrames) { continue; }
                 // A stalled node must close its connections for forwarded requests even if the link is down.
                 if (_connection is null) { return true; }

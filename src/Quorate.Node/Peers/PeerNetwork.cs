@@ -18,8 +18,8 @@ internal sealed partial class PeerNetwork : IDisposable
     private readonly PeerOptions _options;
     private readonly IPeerReceiver _receiver;
     private readonly INodeLog _log;
-    private readonly LineLimiter _limiter;
-    private readonly LineLimiter _changeLimiter;
+    private readonly LineLimiter _logLimiter;
+    private readonly LineLimiter _linkChangeLogLimiter;
     private readonly ImmutableArray<Socket> _listeners;
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<PeerConnection, byte> _handshaking = [];
@@ -37,8 +37,8 @@ internal sealed partial class PeerNetwork : IDisposable
         _options = options;
         _receiver = receiver;
         _log = log;
-        _limiter = new LineLimiter(options.LogInterval) { Clock = logClock ?? MemberClock.Real };
-        _changeLimiter = new LineLimiter(options.LogInterval / 12) { Clock = _limiter.Clock };
+        _logLimiter = new LineLimiter(options.LogInterval) { Clock = logClock ?? MemberClock.Real };
+        _linkChangeLogLimiter = new LineLimiter(options.LogInterval / 12) { Clock = _logLimiter.Clock };
         _listeners = Listen([options.Listen, .. options.AdditionalListen.Where(address => !address.Equals(options.Listen)).Distinct()]);
         LocalEndPoints = [.. _listeners.Select(static listener => (IPEndPoint)listener.LocalEndPoint!)];
     }
@@ -102,7 +102,7 @@ internal sealed partial class PeerNetwork : IDisposable
         {
             link.Send(frame, isSystem);
         }
-        else if (_limiter.MayWrite($"peer-without-address {to.Value:x}", out long suppressed))
+        else if (_logLimiter.MayWrite($"peer-without-address {to.Value:x}", out long suppressed))
         {
             _log.Write(LogSeverity.Warning, "peer-without-address", new("peer", FormatId(to)), new("suppressed", suppressed));
         }
@@ -170,7 +170,7 @@ internal sealed partial class PeerNetwork : IDisposable
     private void Spawn(string name, Action body)
     {
         // These threads need the default stack size, because a connection's reader may run the node's event loop.
-        var thread = new Thread(Guarded) { IsBackground = true, Name = name };
+        var thread = new Thread(RunAndReportFailure) { IsBackground = true, Name = name };
         lock (_gate)
         {
             if (_isClosing) { return; }
@@ -179,7 +179,7 @@ internal sealed partial class PeerNetwork : IDisposable
             thread.Start();
         }
 
-        void Guarded()
+        void RunAndReportFailure()
         {
             try { body(); }
             catch (Exception e) { _receiver.Failed(e); }
@@ -381,7 +381,7 @@ internal sealed partial class PeerNetwork : IDisposable
     private void LogLimited(string name, string subject, params ReadOnlySpan<LogField> fields)
     {
         // Operators search the log for connects and disconnects, so these two events have a higher rate limit.
-        LineLimiter limiter = name is "peer-connected" or "peer-disconnected" ? _changeLimiter : _limiter;
+        LineLimiter limiter = name is "peer-connected" or "peer-disconnected" ? _linkChangeLogLimiter : _logLimiter;
         if (!limiter.MayWrite($"{name} {subject}", out long suppressed)) { return; }
         _log.Write(
             name == "peer-connected" ? LogSeverity.Info : LogSeverity.Warning, name,

@@ -3,7 +3,7 @@ using Quorate.Core;
 namespace Quorate.Node.Peers;
 
 // A batch of whole frames for one write to a socket. The socket has already accepted the first `Sent` bytes.
-internal readonly record struct FrameSlice(ByteWriter Frames, int Start, int End, int Sent = 0)
+internal readonly record struct FrameBatch(ByteWriter Frames, int Start, int End, int Sent = 0)
 {
     public int Length => End - Start;
 
@@ -22,18 +22,18 @@ internal readonly record struct FrameSlice(ByteWriter Frames, int Start, int End
 internal sealed class SendQueue(long maxLaneBytes)
 {
     // The target size of one socket write. A batch ends with the first frame that brings the batch to this size.
-    public const int SliceBytes = 256 * 1024;
+    public const int BatchBytes = 256 * 1024;
 
     // After this many consecutive bytes from the system lane, one bulk batch is sent, so that the system lane cannot
     // starve the bulk lane.
-    public const int MaxSystemStreakBytes = 4 * SliceBytes;
+    public const int MaxConsecutiveSystemBytes = 4 * BatchBytes;
 
     private readonly Lane _system = new();
     private readonly Lane _bulk = new();
     // The lane whose first frame the socket has partly accepted (_partlySentBytes). That frame must be sent next.
-    private Lane? _partlySent;
+    private Lane? _partlySentLane;
     private int _partlySentBytes;
-    private long _systemStreak;
+    private long _consecutiveSystemBytes;
 
     // The size of both lanes' buffers, including the batch that is being written.
     public long Bytes => _system.Bytes + _bulk.Bytes;
@@ -50,12 +50,13 @@ internal sealed class SendQueue(long maxLaneBytes)
 
     // Computes the checksums of the only queued frame, and returns the frame. The caller writes the frame to the socket
     // directly, and then calls MarkSent.
-    public ReadOnlySpan<byte> ChecksumOnlyFrame()
+    public ReadOnlySpan<byte> PrepareDirectSend()
     {
-        _partlySent = _system.HasFrames ? _system : _bulk;
-        Invariant.Holds(Bytes == LinkFrame.BytesOf(_partlySent.Incoming.Written), $"{Bytes} bytes wait, not one frame");
-        LinkFrame.WriteChecksums(_partlySent.Incoming);
-        return _partlySent.Incoming.Written;
+        _partlySentLane = _system.HasFrames ? _system : _bulk;
+        Invariant.Holds(
+            Bytes == LinkFrame.BytesOf(_partlySentLane.Incoming.Written), $"{Bytes} bytes wait, not one frame");
+        LinkFrame.WriteChecksums(_partlySentLane.Incoming);
+        return _partlySentLane.Incoming.Written;
     }
 
     // Records how many bytes the socket has accepted. Returns true if the socket accepted the whole frame. Otherwise
@@ -63,20 +64,21 @@ internal sealed class SendQueue(long maxLaneBytes)
     public bool MarkSent(int bytes)
     {
         _partlySentBytes = bytes;
-        if (bytes < _partlySent!.Incoming.Length) { return false; }
+        if (bytes < _partlySentLane!.Incoming.Length) { return false; }
         Drop();
         return true;
     }
 
     // Returns the next frames to write. HasFrames must be true. The batch is valid until EndWrite.
-    public FrameSlice Take()
+    public FrameBatch Take()
     {
-        bool isBulkDue = _bulk.HasFrames && (!_system.HasFrames || _systemStreak >= MaxSystemStreakBytes);
-        Lane lane = _partlySent ?? (isBulkDue ? _bulk : _system);
-        FrameSlice slice = lane.Take() with { Sent = _partlySentBytes };
+        bool isBulkDue =
+            _bulk.HasFrames && (!_system.HasFrames || _consecutiveSystemBytes >= MaxConsecutiveSystemBytes);
+        Lane lane = _partlySentLane ?? (isBulkDue ? _bulk : _system);
+        FrameBatch slice = lane.Take() with { Sent = _partlySentBytes };
         Invariant.Holds(slice.Sent < slice.Length, $"{slice.Sent} bytes are sent of a slice of {slice.Length}");
-        (_partlySent, _partlySentBytes) = (null, 0);
-        _systemStreak = lane == _system && _bulk.HasFrames ? _systemStreak + slice.Length : 0;
+        (_partlySentLane, _partlySentBytes) = (null, 0);
+        _consecutiveSystemBytes = lane == _system && _bulk.HasFrames ? _consecutiveSystemBytes + slice.Length : 0;
         return slice;
     }
 
@@ -92,7 +94,7 @@ internal sealed class SendQueue(long maxLaneBytes)
     {
         _system.Drop();
         _bulk.Drop();
-        (_partlySent, _partlySentBytes, _systemStreak) = (null, 0, 0);
+        (_partlySentLane, _partlySentBytes, _consecutiveSystemBytes) = (null, 0, 0);
     }
 
     // Double buffering: senders append to one buffer while the writer thread sends the contents of the other buffer.
@@ -112,11 +114,11 @@ internal sealed class SendQueue(long maxLaneBytes)
 
         public bool HasFrames => Incoming.Length > 0 || _taken < _writing.Length;
 
-        public FrameSlice Take()
+        public FrameBatch Take()
         {
             if (_writing.Length == 0) { (Incoming, _writing) = (_writing, Incoming); }
             int start = _taken;
-            while (_taken < _writing.Length && _taken - start < SliceBytes)
+            while (_taken < _writing.Length && _taken - start < BatchBytes)
             {
                 _taken += LinkFrame.BytesOf(_writing.Written[_taken..]);
             }

@@ -15,7 +15,7 @@ internal static class FileSender
     /// which also reports any error.
     /// </summary>
     /// <returns>The number of bytes sent, including the header; 0 if the file is encrypted.</returns>
-    public static int SendNow(Socket socket, ReadOnlySpan<byte> frame, IFile file, long offset, int count)
+    public static int SendWithoutWaiting(Socket socket, ReadOnlySpan<byte> frame, IFile file, long offset, int count)
     {
         if (file is not RealFile plain) { return 0; }
         try

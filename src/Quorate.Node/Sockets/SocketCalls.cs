@@ -29,19 +29,19 @@ internal static partial class SocketCalls
     private static readonly int DataOffset = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 1 : 2;
 
     /// <exception cref="IOException">The system is out of file descriptors or memory.</exception>
-    public static SafeFileHandle NewEpoll() => Checked(EpollCreate(CloseOnExec), "epoll_create1");
+    public static SafeFileHandle NewEpoll() => ThrowIfInvalid(EpollCreate(CloseOnExec), "epoll_create1");
 
     // Returns an eventfd that is always readable.
-    public static SafeFileHandle NewEventFd() => Checked(EventFd(1, CloseOnExec), "eventfd");
+    public static SafeFileHandle NewEventFd() => ThrowIfInvalid(EventFd(1, CloseOnExec), "eventfd");
 
     /// <exception cref="IOException">The kernel refused the registration, as when it is out of memory.</exception>
-    public static void Register(SafeFileHandle poll, SafeHandle subject, uint events, long data)
+    public static void Register(SafeFileHandle poll, SafeHandle descriptor, uint events, long data)
     {
-        if (Control(poll, ControlAdd, subject, events, data) != 0) { throw Failure("epoll_ctl"); }
+        if (Control(poll, ControlAdd, descriptor, events, data) != 0) { throw Failure("epoll_ctl"); }
     }
 
     // Rearms a registration, so that its current readiness is reported again.
-    public static void Rearm(SafeFileHandle poll, SafeHandle subject, uint events, long data) => _ = Control(poll, ControlModify, subject, events, data);
+    public static void Rearm(SafeFileHandle poll, SafeHandle descriptor, uint events, long data) => _ = Control(poll, ControlModify, descriptor, events, data);
 
     // Waits for events, stores as many as fit into `ready`, and returns their number. Returns 0 if a signal interrupted
     // the wait.
@@ -73,16 +73,16 @@ internal static partial class SocketCalls
         return sent >= 0 ? (int)sent : -Marshal.GetLastPInvokeError();
     }
 
-    private static int Control(SafeFileHandle poll, int operation, SafeHandle subject, uint events, long data)
+    private static int Control(SafeFileHandle poll, int operation, SafeHandle descriptor, uint events, long data)
     {
         Span<uint> item = stackalloc uint[4];
         item[0] = events;
         item[DataOffset] = (uint)data;
         item[DataOffset + 1] = (uint)(data >> 32);
-        return EpollControl(poll, operation, subject, item);
+        return EpollControl(poll, operation, descriptor, item);
     }
 
-    private static SafeFileHandle Checked(SafeFileHandle handle, string call) => handle.IsInvalid ? throw Failure(call) : handle;
+    private static SafeFileHandle ThrowIfInvalid(SafeFileHandle handle, string call) => handle.IsInvalid ? throw Failure(call) : handle;
 
     private static IOException Failure(string call) => new($"{call}: {Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError())}");
 
@@ -93,7 +93,7 @@ internal static partial class SocketCalls
     private static partial SafeFileHandle EventFd(uint initial, int flags);
 
     [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
-    private static partial int EpollControl(SafeFileHandle poll, int operation, SafeHandle subject, Span<uint> item);
+    private static partial int EpollControl(SafeFileHandle poll, int operation, SafeHandle descriptor, Span<uint> item);
 
     [LibraryImport("libc", EntryPoint = "epoll_wait", SetLastError = true)]
     private static partial int EpollWait(SafeFileHandle poll, Span<uint> items, int maxEvents, int timeout);

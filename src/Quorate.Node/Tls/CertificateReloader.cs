@@ -31,7 +31,7 @@ public sealed class CertificateReloader
 
     // Identifies the failure at the last check (the files' digest or the read error), so that each failure is logged
     // once. Empty if the files were usable.
-    private string _unusableState = "";
+    private string _lastFailure = "";
 
     /// <summary>Reads the files.</summary>
     /// <param name="options">The files and the TLS settings.</param>
@@ -116,7 +116,7 @@ public sealed class CertificateReloader
     }
 
     /// <summary>True if the files were unusable at the last check, so that a restart would fail.</summary>
-    public bool HasUnusableFiles => Volatile.Read(ref _unusableState).Length > 0;
+    public bool HasUnusableFiles => Volatile.Read(ref _lastFailure).Length > 0;
 
     /// <summary>Returns the validity periods of the certificates in the current files.</summary>
     public IEnumerable<CertificateValidity> Validities() => Current().Validities(_side);
@@ -170,21 +170,21 @@ public sealed class CertificateReloader
             TlsContents contents = TlsContents.Read(Options);
             if (contents.Digest == _material.Digest)
             {
-                _unusableState = "";
+                _lastFailure = "";
                 return;
             }
 
             state = contents.Digest;
-            if (state == _unusableState) { return; }
+            if (state == _lastFailure) { return; }
             _material = TlsMaterial.Parse(Options, contents);
-            _unusableState = "";
+            _lastFailure = "";
             LogLoaded("certificate-reloaded", _material);
         }
         catch (TlsFileException e)
         {
             if (state.Length == 0) { state = e.Message; } // A file could not be read, so there is no digest.
-            if (state == _unusableState) { return; }
-            _unusableState = state;
+            if (state == _lastFailure) { return; }
+            _lastFailure = state;
             _log.Write(
                 LogSeverity.Error, "certificate-not-reloaded", new("side", _side), new("reason", e.Message),
                 new("message", "the previous certificates stay in use"));
@@ -193,7 +193,7 @@ public sealed class CertificateReloader
 
     private void LogLoaded(string name, TlsMaterial material)
     {
-        LogLoaded(name, Options.CertificateFile, material.Context.TargetCertificate);
+        LogLoaded(name, Options.CertificateFile, material.ServerContext.TargetCertificate);
         if (Options.CallerCertificateFile is { } caller)
         {
             LogLoaded(name, caller, material.ClientContext.TargetCertificate);

@@ -52,7 +52,7 @@ public static class TlsFiles
     internal static (X509Certificate2 Certificate, X509Certificate2Collection Intermediates) ParsePair(TlsContent certificate, TlsContent key)
     {
         X509Certificate2Collection all = ParseCertificates(certificate);
-        string keyText = TextFileDecoder.ToPem(key.Bytes);
+        string keyText = TextFileDecoder.DecodePem(key.Bytes);
         if (!keyText.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
         {
             throw new TlsFileException(key.File, key.Path, "has no private key in PEM");
@@ -67,7 +67,8 @@ public static class TlsFiles
 
         try
         {
-            X509Certificate2 pair = X509Certificate2.CreateFromPem(TextFileDecoder.ToPem(certificate.Bytes), keyText);
+            X509Certificate2 pair =
+                X509Certificate2.CreateFromPem(TextFileDecoder.DecodePem(certificate.Bytes), keyText);
             all.RemoveAt(0);
             return (Platform.ForTls(pair), all);
         }
@@ -82,7 +83,7 @@ public static class TlsFiles
         var all = new X509Certificate2Collection();
         try
         {
-            all.ImportFromPem(TextFileDecoder.ToPem(content.Bytes));
+            all.ImportFromPem(TextFileDecoder.DecodePem(content.Bytes));
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {

@@ -34,15 +34,15 @@ internal sealed class TlsMaterial
     {
         _options = options;
         Digest = contents.Digest;
-        Context = ContextOf(contents[TlsFile.Certificate]!, contents[TlsFile.Key]!);
-        ClientContext = contents[TlsFile.CallerCertificate] is { } caller ? ContextOf(caller, contents[TlsFile.CallerKey]!) : Context;
+        ServerContext = ContextOf(contents[TlsFile.Certificate]!, contents[TlsFile.Key]!);
+        ClientContext = contents[TlsFile.CallerCertificate] is { } caller ? ContextOf(caller, contents[TlsFile.CallerKey]!) : ServerContext;
         _authorities = contents[TlsFile.TrustedCa] is { } authorities ? TlsFiles.ParseCertificates(authorities) : null;
         Revocations = contents[TlsFile.Revocation] is { } list ? RevocationList.Parse(list.Path, list.Bytes) : null;
         _suites = Suites(options);
     }
 
     /// <summary>The server certificate, with its key and intermediates.</summary>
-    public SslStreamCertificateContext Context { get; }
+    public SslStreamCertificateContext ServerContext { get; }
 
     /// <summary>The client certificate for outgoing connections, with its key and intermediates.</summary>
     public SslStreamCertificateContext ClientContext { get; }
@@ -68,7 +68,7 @@ internal sealed class TlsMaterial
     /// <param name="onAccepted">Receives the client's certificate chain, if a revocation list is configured.</param>
     public SslServerAuthenticationOptions ForServer(Action<TlsRejection> onRejected, Action<RemoteChain>? onAccepted) => new()
     {
-        ServerCertificateContext = Context,
+        ServerCertificateContext = ServerContext,
         ClientCertificateRequired = _options.RequiresClientCertificate,
         EnabledSslProtocols = _options.Protocols,
         CipherSuitesPolicy = _suites,
@@ -105,7 +105,7 @@ internal sealed class TlsMaterial
     /// <summary>Returns the validity periods of this side's certificates and of the CA.</summary>
     public IEnumerable<CertificateValidity> Validities(string side)
     {
-        yield return new(side, "server", _options.CertificateFile, FirstToExpire(Context));
+        yield return new(side, "server", _options.CertificateFile, FirstToExpire(ServerContext));
         if (_options.CallerCertificateFile is { } caller)
         {
             yield return new(side, "client", caller, FirstToExpire(ClientContext));
@@ -115,7 +115,8 @@ internal sealed class TlsMaterial
 
         // A CA bundle may still contain a CA that has been replaced. Report the issuer of this side's certificate or,
         // if the bundle does not contain that issuer, the CA that expires last.
-        string issuer = (Context.IntermediateCertificates.LastOrDefault() ?? Context.TargetCertificate).Issuer;
+        string issuer =
+            (ServerContext.IntermediateCertificates.LastOrDefault() ?? ServerContext.TargetCertificate).Issuer;
         yield return new(
             side, "ca", _options.TrustedCaFile!,
             _authorities.MaxBy(candidate => (candidate.Subject == issuer, candidate.NotAfter))!);
@@ -184,10 +185,10 @@ internal sealed class TlsMaterial
         // A revoked issuer invalidates all certificates below it.
         if (Revocations is not null && path.Certificates.FirstOrDefault(Revocations.IsRevoked) is { } revoked)
         {
-            string culprit = revoked.RawData.AsSpan().SequenceEqual(certificate.RawData)
+            string revokedDescription = revoked.RawData.AsSpan().SequenceEqual(certificate.RawData)
                 ? described
                 : $"'{revoked.Subject}', an issuer of {described},";
-            return new TlsRejection("revoked", $"{culprit} was revoked");
+            return new TlsRejection("revoked", $"{revokedDescription} was revoked");
         }
 
         if (Revocations is not null) { onAccepted?.Invoke(new(path.Certificates)); }

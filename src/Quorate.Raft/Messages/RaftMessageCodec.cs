@@ -184,7 +184,7 @@ public static class RaftMessageCodec
     {
         LogPosition previous = ReadPosition(ref reader);
         LogIndex commit = ReadIndex(ref reader);
-        int count = reader.Count(reader.Remaining / MinEntryBytes);
+        int count = reader.ReadCount(reader.Remaining / MinEntryBytes);
         var entries = new LogEntry[count];
         Span<int> lengths = count <= 256 ? stackalloc int[count] : new int[count];
         long total = 0;
@@ -193,7 +193,7 @@ public static class RaftMessageCodec
         {
             Term term = ReadTerm(ref reader);
             byte kind = reader.U8();
-            lengths[i] = reader.Count(reader.Remaining);
+            lengths[i] = reader.ReadCount(reader.Remaining);
             total += lengths[i];
             if (term < last.Term || term > header.Term || kind > (byte)EntryKind.Membership) { return null; }
             last = new LogPosition(last.Index.Next, term);

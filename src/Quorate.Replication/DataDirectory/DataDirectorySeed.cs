@@ -39,7 +39,7 @@ public static class DataDirectorySeed
     // The memtable is flushed when it reaches this size.
     private const long FlushThresholdBytes = 16 * 1024 * 1024;
 
-    private static readonly LogPosition Start = new(new LogIndex(1), new Term(1));
+    private static readonly LogPosition SeedPosition = new(new LogIndex(1), new Term(1));
 
     /// <summary>
     /// Creates the directory. A node refuses to start on a partly created directory, that is, until this call has
@@ -79,16 +79,16 @@ public static class DataDirectorySeed
         {
             PutMembership(engine, shard.Voters);
             if (shard.Shard != ShardId.First) { new RestoreState(RestoreStage.Done, Id: 0, Source: 0).Write(engine); }
-            if (seed.Clock > 0) { engine.Put(HostRecords.AppliedKey(Start.Index, stackalloc byte[16]), AppliedRecord.EncodeEmpty(seed.Clock)); }
+            if (seed.Clock > 0) { engine.Put(HostRecords.AppliedKey(SeedPosition.Index, stackalloc byte[16]), AppliedRecord.EncodeEmpty(seed.Clock)); }
             if (seed.BeginsEpoch) { HistoryEpoch.WritePending(engine, seed.EpochBeginsAfter); }
             var content = new SeedWriter(engine, seed);
             seed.Fill(content, () =>
             {
-                if (engine.UnflushedBytes >= FlushThresholdBytes) { Flush(engine, Start); }
+                if (engine.UnflushedBytes >= FlushThresholdBytes) { Flush(engine, SeedPosition); }
             });
             content.PutLevel();
-            Flush(engine, Start);
-            Invariant.Holds(engine.Flushed == Start, $"flushed {engine.Flushed}");
+            Flush(engine, SeedPosition);
+            Invariant.Holds(engine.Flushed == SeedPosition, $"flushed {engine.Flushed}");
         }
     }
 

@@ -89,11 +89,11 @@ public sealed class DirectoryAudit(IFileSystem files, Func<bool> shouldStop)
         foreach (int number in ReplicaStore.Generations(files.List(directory)).Where(
             generation => generation > (mark?.LastDamagedGeneration ?? 0)))
         {
-            string engine = ReplicaStore.Generation(directory, number);
+            string engineDirectory = ReplicaStore.Generation(directory, number);
             isIntact &= RunCheck(isInStore: true, () =>
             {
-                flushed = LogIndex.Max(flushed, StorageEngine.ReadFlushedPosition(files, engine).Index);
-                engines.Add(engine);
+                flushed = LogIndex.Max(flushed, StorageEngine.ReadFlushedPosition(files, engineDirectory).Index);
+                engines.Add(engineDirectory);
             });
         }
 
@@ -105,11 +105,12 @@ public sealed class DirectoryAudit(IFileSystem files, Func<bool> shouldStop)
         return engines;
     }
 
-    private bool CheckTables(string engine, bool readsContent)
+    private bool CheckTables(string engineDirectory, bool readsContent)
     {
         bool isComplete = true;
         RunCheck(isInStore: true, () => isComplete = EngineAudit.Check(
-            files, engine, readsContent, damage => Add(damage.Message, damage is CorruptFileException), shouldStop));
+            files, engineDirectory, readsContent, damage => Add(damage.Message, damage is CorruptFileException),
+            shouldStop));
         return isComplete;
     }
 

@@ -18,9 +18,9 @@ internal static class NodeIdentity
     /// <param name="files">The data directory.</param>
     /// <param name="cluster">The cluster that must own the directory.</param>
     /// <param name="node">The node that must own the directory.</param>
-    /// <param name="directory">The id for a new directory.</param>
+    /// <param name="newDirectoryId">The id for a new directory.</param>
     /// <returns>The directory's id.</returns>
-    public static ulong CheckOrCreate(IFileSystem files, ClusterId cluster, NodeId node, ulong directory)
+    public static ulong CheckOrCreate(IFileSystem files, ClusterId cluster, NodeId node, ulong newDirectoryId)
     {
         if (!files.Exists(FileName))
         {
@@ -30,8 +30,8 @@ internal static class NodeIdentity
                     "the data directory holds a log but no file 'identity'; restore that file, or use an empty directory");
             }
 
-            Create(files, cluster, node, directory);
-            return directory;
+            Create(files, cluster, node, newDirectoryId);
+            return newDirectoryId;
         }
 
         string[] lines = ChecksummedTextFile.Read(files, FileName);
@@ -42,8 +42,8 @@ internal static class NodeIdentity
         }
 
         string[] expected = OwnerLines(cluster, node);
-        if (lines.Length == 4 && lines[1] == expected[0] && lines[2] == expected[1] && TryReadDirectory(lines[3], out ulong found)) { return found; }
-        if (lines.Length != 4 || !TryReadDirectory(lines[3], out _))
+        if (lines.Length == 4 && lines[1] == expected[0] && lines[2] == expected[1] && TryReadDirectoryId(lines[3], out ulong found)) { return found; }
+        if (lines.Length != 4 || !TryReadDirectoryId(lines[3], out _))
         {
             throw new CorruptFileException(FileName, 0, "its content is not a valid identity");
         }
@@ -80,9 +80,9 @@ internal static class NodeIdentity
     }
 
     /// <summary>Writes the file, without checking the directory's other content.</summary>
-    public static void Create(IFileSystem files, ClusterId cluster, NodeId node, ulong directory) =>
+    public static void Create(IFileSystem files, ClusterId cluster, NodeId node, ulong directoryId) =>
         ChecksummedTextFile.Write(
-            files, FileName, [FormatOf(files), .. OwnerLines(cluster, node), DirectoryLine(directory)]);
+            files, FileName, [FormatOf(files), .. OwnerLines(cluster, node), DirectoryLine(directoryId)]);
 
     private static string FormatOf(IFileSystem files) => files.IsEncrypted ? EncryptedFormat : Format;
 
@@ -94,7 +94,7 @@ internal static class NodeIdentity
 
     private static string DirectoryLine(ulong directory) => string.Create(CultureInfo.InvariantCulture, $"directory {directory:x16}");
 
-    private static bool TryReadDirectory(string line, out ulong directory) => TryRead(line, "directory ", out directory);
+    private static bool TryReadDirectoryId(string line, out ulong directory) => TryRead(line, "directory ", out directory);
 
     private static bool TryRead(string line, string prefix, out ulong number)
     {

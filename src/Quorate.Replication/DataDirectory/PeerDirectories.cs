@@ -32,14 +32,14 @@ internal sealed class PeerDirectories
             string[] words = line.Split(' ');
             (ulong node, ulong directory) = (0, 0);
             bool isValid = words is ["node", _, "directory", _] && TryParseHex(words[1], out node)
-                && TryParseHex(words[3], out directory) && !Known.ContainsKey(new(node));
+                && TryParseHex(words[3], out directory) && !DirectoryIds.ContainsKey(new(node));
             if (!isValid) { throw new CorruptFileException(FileName, 0, $"'{line}' does not name a member and its directory"); }
-            Known = Known.Add(new(node), directory);
+            DirectoryIds = DirectoryIds.Add(new(node), directory);
         }
     }
 
     /// <summary>The id of the data directory of each node that has connected to this node.</summary>
-    public ImmutableSortedDictionary<NodeId, ulong> Known { get; private set; } =
+    public ImmutableSortedDictionary<NodeId, ulong> DirectoryIds { get; private set; } =
         ImmutableSortedDictionary<NodeId, ulong>.Empty;
 
     /// <summary>
@@ -49,11 +49,11 @@ internal sealed class PeerDirectories
     /// <exception cref="DiskException">The write failed, and the node is still unknown.</exception>
     public bool VerifyOrRecord(NodeId node, ulong directory)
     {
-        if (Known.TryGetValue(node, out ulong known)) { return known == directory; }
-        IEnumerable<KeyValuePair<NodeId, ulong>> all = Known.Append(new(node, directory));
+        if (DirectoryIds.TryGetValue(node, out ulong known)) { return known == directory; }
+        IEnumerable<KeyValuePair<NodeId, ulong>> all = DirectoryIds.Append(new(node, directory));
         ChecksummedTextFile.Write(_files, FileName, [Format, .. all.Select(peer => string.Create(
             CultureInfo.InvariantCulture, $"node {peer.Key.Value:x16} directory {peer.Value:x16}"))]);
-        Known = Known.Add(node, directory);
+        DirectoryIds = DirectoryIds.Add(node, directory);
         return true;
     }
 

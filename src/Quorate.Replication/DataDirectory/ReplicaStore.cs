@@ -103,17 +103,17 @@ internal static class ReplicaStore
         if (version is not (1 or VersionWithSlots)) { throw new CorruptFileException(path, 4, $"format {version}; this build reads 1 and {VersionWithSlots}"); }
         var id = new ShardId(reader.U64());
         var self = new ReplicaId(reader.U64());
-        int machine = reader.Count(int.MaxValue);
-        int voters = reader.Count(reader.Remaining / 16);
-        ImmutableArray<ReplicaLocation>.Builder places = ImmutableArray.CreateBuilder<ReplicaLocation>(voters);
-        for (int i = 0; i < voters; i++) { places.Add(new(new(reader.U64()), new(reader.U64()))); }
+        int machine = reader.ReadCount(int.MaxValue);
+        int voters = reader.ReadCount(reader.Remaining / 16);
+        ImmutableArray<ReplicaLocation>.Builder locations = ImmutableArray.CreateBuilder<ReplicaLocation>(voters);
+        for (int i = 0; i < voters; i++) { locations.Add(new(new(reader.U64()), new(reader.U64()))); }
         SlotRange slots = version == VersionWithSlots ? new(reader.U16(), reader.U16()) : default;
         if (!reader.AtEnd || id != shard)
         {
             throw new CorruptFileException(path, 4, "the content is malformed or belongs to another shard");
         }
 
-        return (new(id, machine, places.ToImmutable()) { Slots = slots }, self);
+        return (new(id, machine, locations.ToImmutable()) { Slots = slots }, self);
     }
 
     /// <summary>

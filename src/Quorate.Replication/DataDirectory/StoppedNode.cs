@@ -5,10 +5,10 @@ using Quorate.Storage.Wal;
 namespace Quorate.Replication;
 
 /// <summary>Describes a stopped node's replica of a shard.</summary>
-/// <param name="Unconfirmed">The number of replayed entries that the node did not know to be committed.</param>
-/// <param name="HasLeft">True if the replica had been removed from its shard, so its state may be stale.</param>
+/// <param name="UnconfirmedEntries">The number of replayed entries that the node did not know to be committed.</param>
+/// <param name="WasRemoved">True if the replica had been removed from its shard, so its state may be stale.</param>
 /// <param name="IsOnlyVoter">True if this replica is the only voter, so it has every committed entry.</param>
-public readonly record struct StoppedReplica(ulong Unconfirmed, bool HasLeft, bool IsOnlyVoter)
+public readonly record struct StoppedReplica(ulong UnconfirmedEntries, bool WasRemoved, bool IsOnlyVoter)
 {
     /// <summary>
     /// The last applied index, if the replay stopped because the next entry needed damaged data; otherwise null.
@@ -43,7 +43,7 @@ public sealed class StoppedNode : IDisposable
     /// </param>
     /// <param name="config">The node's ids and state machines.</param>
     /// <param name="newFiber">Creates the fiber for a long command.</param>
-    /// <param name="beforeSlice">
+    /// <param name="beforeBatch">
     /// Called before each batch of a shard's entries is applied. The callback may throw to cancel the replay.
     /// </param>
     /// <param name="added">Entries to apply after the log, built by <see cref="NextEntry"/> in an earlier call.</param>
@@ -53,10 +53,10 @@ public sealed class StoppedNode : IDisposable
     /// </exception>
     public static StoppedNode Open(
         IFileSystem directory, IFileSystem copy, NodeConfig config, Func<Action, IFiber> newFiber,
-        Action<ShardId> beforeSlice, IReadOnlyDictionary<ShardId, LogEntry> added, bool skipsDamage = false)
+        Action<ShardId> beforeBatch, IReadOnlyDictionary<ShardId, LogEntry> added, bool skipsDamage = false)
     {
         // Apply one entry per batch, because only a whole batch becomes visible to readers.
-        if (skipsDamage) { config = config with { SliceBytes = 1 }; }
+        if (skipsDamage) { config = config with { ApplyBatchBytes = 1 }; }
         ReplicaStore.CheckHasLog(directory, NodeCore.WalDirectory);
         WalRecovery log = WriteAheadLog.Read(directory, NodeCore.WalDirectory);
         ImmutableArray<RecoveredShard> committed =
@@ -76,7 +76,7 @@ public sealed class StoppedNode : IDisposable
             {
                 stopped.Replay(
                     stopped._node.FindAny(shard)!, knownCommits.GetValueOrDefault(shard), added.ContainsKey(shard),
-                    beforeSlice,
+                    beforeBatch,
                     skipsDamage);
             }
         }
@@ -126,12 +126,12 @@ public sealed class StoppedNode : IDisposable
             : shard with { Released = new(new(next.Index.Value - 1), next.Term), Entries = [next] };
 
     private void Replay(
-        Replica replica, LogIndex knownCommit, bool hasAddedEntry, Action<ShardId> beforeSlice, bool skipsDamage)
+        Replica replica, LogIndex knownCommit, bool hasAddedEntry, Action<ShardId> beforeBatch, bool skipsDamage)
     {
         LogIndex confirmed = LogIndex.Max(knownCommit, replica.Applied);
         for (replica.CollectReady(); replica.HasCommitted; replica.CollectReady())
         {
-            beforeSlice(replica.Shard);
+            beforeBatch(replica.Shard);
             LogIndex before = replica.Applied;
             try
             {
@@ -141,7 +141,7 @@ public sealed class StoppedNode : IDisposable
             catch (CorruptFileException damage) when (skipsDamage)
             {
                 replica.MarkDamaged(damage, canContinue: false);
-                _replicas[replica.Shard] = new(Unconfirmed: 0, replica.IsTombstoned, IsOnlyVoter(replica))
+                _replicas[replica.Shard] = new(UnconfirmedEntries: 0, replica.IsTombstoned, IsOnlyVoter(replica))
                 {
                     StoppedAfter = replica.Engine.Applied.Index,
                 };

@@ -59,7 +59,7 @@ internal static partial class HostCommand
     /// True for a command that must not be in flight at the same time as a membership change, because membership
     /// changes are validated against the placement map.
     /// </summary>
-    public static bool IsPlacement(ReadOnlySpan<byte> command) =>
+    public static bool IsPlacementCommand(ReadOnlySpan<byte> command) =>
         command is [0, PlaceKind or MoveKind or AddVolumeKind or SiteKind or BeginSplitKind or MakeStandbyKind
             or SwitchoverKind or GrowthKind or StandbyMoveKind, ..];
 
@@ -127,7 +127,7 @@ internal static partial class HostCommand
         command.VarUInt((ulong)change.ExpectedCount);
         command.Bool(change.IsCoded);
         command.VarUInt((ulong)change.Nodes.Length);
-        foreach (NodeId place in change.Nodes) { command.U64(place.Value); }
+        foreach (NodeId node in change.Nodes) { command.U64(node.Value); }
         return command.WrittenMemory;
     }
 
@@ -199,8 +199,8 @@ internal static partial class HostCommand
         PlacementChange change = command[1] == PlaceKind
             ? new PlacementChange.Place(shard, new(reader.U64()), (ReplicaRole)reader.U8())
             : new PlacementChange.Report(shard, DesiredAt: new(reader.VarUInt()), At: new(reader.VarUInt()), Members: Placement.ReadAll(ref reader));
-        bool hasValidParts = change is PlacementChange.Place { Role: <= ReplicaRole.Voter } || (change is PlacementChange.Report report && report.Members.All(static member => member.Role <= ReplicaRole.Voter));
-        return reader.AtEnd && hasValidParts ? change : null;
+        bool hasValidRoles = change is PlacementChange.Place { Role: <= ReplicaRole.Voter } || (change is PlacementChange.Report report && report.Members.All(static member => member.Role <= ReplicaRole.Voter));
+        return reader.AtEnd && hasValidRoles ? change : null;
     }
 
     private static ReadOnlyMemory<byte> WithNode(byte kind, NodeId node)
@@ -233,10 +233,10 @@ internal static partial class HostCommand
     {
         var reader = new ByteReader(command[2..]);
         var keyspace = new ShardId(reader.VarUInt());
-        (int expected, bool isCoded) = (reader.Count(int.MaxValue), reader.Bool());
-        var places = new NodeId[reader.Count(ErasureScheme.MaxFragments)];
-        for (int i = 0; i < places.Length; i++) { places[i] = new(reader.U64()); }
-        return reader.AtEnd ? new(keyspace, expected, isCoded, [.. places]) : null;
+        (int expected, bool isCoded) = (reader.ReadCount(int.MaxValue), reader.Bool());
+        var nodes = new NodeId[reader.ReadCount(ErasureScheme.MaxFragments)];
+        for (int i = 0; i < nodes.Length; i++) { nodes[i] = new(reader.U64()); }
+        return reader.AtEnd ? new(keyspace, expected, isCoded, [.. nodes]) : null;
     }
 
     private static PlacementChange.Reinstate? ReadReinstate(ReadOnlySpan<byte> command)

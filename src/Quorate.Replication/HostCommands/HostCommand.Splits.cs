@@ -96,8 +96,9 @@ internal static partial class HostCommand
         SplitStepKind kind = command[1] switch { PrepareSplitKind => SplitStepKind.Prepare, SplitKind => SplitStepKind.Split, _ => SplitStepKind.Trim };
         var reader = new ByteReader(command[2..]);
         var child = new ShardId(reader.VarUInt());
-        int slot = reader.Count(SlotRange.Count - 1);
-        ImmutableArray<NodeId>.Builder nodes = ImmutableArray.CreateBuilder<NodeId>(reader.Count(reader.Remaining / 8));
+        int slot = reader.ReadCount(SlotRange.Count - 1);
+        ImmutableArray<NodeId>.Builder nodes =
+            ImmutableArray.CreateBuilder<NodeId>(reader.ReadCount(reader.Remaining / 8));
         while (nodes.Count < nodes.Capacity) { nodes.Add(new(reader.U64())); }
         return reader.AtEnd && slot > 0 ? new(kind, child, slot, nodes.MoveToImmutable()) : null;
     }
@@ -106,7 +107,7 @@ internal static partial class HostCommand
     {
         var reader = new ByteReader(command[2..]);
         var growth = new PlacementChange.Growth(
-            new(reader.VarUInt()), (GrowthStep)reader.U8(), reader.Count(100), reader.Count(int.MaxValue));
+            new(reader.VarUInt()), (GrowthStep)reader.U8(), reader.ReadCount(100), reader.ReadCount(int.MaxValue));
         return reader.AtEnd && growth.Step <= GrowthStep.Abandon && level >= FeatureLevel.KeyspaceGrowth
             ? growth
             : null;
@@ -115,7 +116,7 @@ internal static partial class HostCommand
     private static PlacementChange.BeginSplit? ReadBeginSplit(ReadOnlySpan<byte> command, int level)
     {
         var reader = new ByteReader(command[2..]);
-        var split = new PlacementChange.BeginSplit(new(reader.VarUInt()), reader.Count(SlotRange.Count - 1));
+        var split = new PlacementChange.BeginSplit(new(reader.VarUInt()), reader.ReadCount(SlotRange.Count - 1));
         return reader.AtEnd && split.Slot > 0 && level >= FeatureLevel.AutomaticSplits ? split : null;
     }
 

@@ -125,7 +125,7 @@ internal static partial class HostCommand
         if (command is [0, CompleteMoveKind] && before.State == ClusterRecordsState.Frozen) { return before with { State = ClusterRecordsState.Given }; }
         if (command is not [0, AdoptKind, ..] || before.State != ClusterRecordsState.Awaited) { return before; }
         var reader = new ByteReader(command[2..]);
-        for (int remaining = reader.Count(reader.Remaining / 2); remaining > 0; remaining--) { store.Put(reader.Bytes(), reader.Bytes()); }
+        for (int remaining = reader.ReadCount(reader.Remaining / 2); remaining > 0; remaining--) { store.Put(reader.Bytes(), reader.Bytes()); }
         Invariant.Holds(reader.AtEnd, $"{command.Length} bytes with the cluster's records");
         return new(ClusterRecordsState.Kept, voters);
     }
@@ -143,7 +143,7 @@ internal static partial class HostCommand
         switch (reader.U8())
         {
             case BeginCheckKind:
-                int hashFormat = reader.Count(int.MaxValue);
+                int hashFormat = reader.ReadCount(int.MaxValue);
                 return reader.AtEnd ? new(index, hashFormat, [.. voters.Select(static voter => voter.Replica)], []) : last;
             case ReportKind:
                 var at = new LogIndex(reader.VarUInt());

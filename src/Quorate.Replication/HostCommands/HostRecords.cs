@@ -72,11 +72,12 @@ internal static class HostRecords
     /// <summary>
     /// Encodes the membership record: version u8 | n varuint, n x (replica u64, node u64) | Raft membership.
     /// </summary>
-    public static void WriteMembership(ByteWriter writer, Membership membership, IReadOnlyDictionary<ReplicaId, NodeId> places)
+    public static void WriteMembership(ByteWriter writer, Membership membership, IReadOnlyDictionary<ReplicaId, NodeId> locations)
     {
         // The dictionary also maps former members and unknown senders to their nodes, so that replies can reach them.
         // Those mappings differ between replicas, so they are not stored.
-        List<KeyValuePair<ReplicaId, NodeId>> members = [.. places.Where(place => membership.Contains(place.Key))];
+        List<KeyValuePair<ReplicaId, NodeId>> members =
+            [.. locations.Where(location => membership.Contains(location.Key))];
         writer.U8(1);
         writer.VarUInt((ulong)members.Count);
         foreach ((ReplicaId replica, NodeId node) in members)
@@ -92,13 +93,13 @@ internal static class HostRecords
     /// Decodes the record that <see cref="WriteMembership"/> has encoded. Returns false if the record is malformed.
     /// </summary>
     public static bool TryReadMembership(
-        ReadOnlySpan<byte> bytes, out Membership? membership, SortedList<ReplicaId, NodeId> places)
+        ReadOnlySpan<byte> bytes, out Membership? membership, SortedList<ReplicaId, NodeId> locations)
     {
         membership = null;
         var reader = new ByteReader(bytes);
         if (reader.U8() != 1) { return false; }
-        int count = reader.Count(reader.Remaining / 16);
-        for (int i = 0; i < count; i++) { places[new(reader.U64())] = new(reader.U64()); }
+        int count = reader.ReadCount(reader.Remaining / 16);
+        for (int i = 0; i < count; i++) { locations[new(reader.U64())] = new(reader.U64()); }
         return MembershipCodec.TryDecode(ref reader, out membership) && reader.AtEnd;
     }
 
@@ -107,7 +108,7 @@ internal static class HostRecords
     {
         if (!store.TryGet(StandbysKey, out ReadOnlySpan<byte> record)) { return []; }
         var reader = new ByteReader(record);
-        var standbys = new ReplicaId[reader.Count(reader.Remaining / 8)];
+        var standbys = new ReplicaId[reader.ReadCount(reader.Remaining / 8)];
         for (int i = 0; i < standbys.Length; i++) { standbys[i] = new(reader.U64()); }
         Invariant.Holds(reader.AtEnd, $"the standbys have {record.Length} bytes");
         return [.. standbys];
@@ -124,27 +125,28 @@ internal static class HostRecords
     /// Encodes the context of a membership change: the nodes of the added replicas. The command that requested the
     /// change may follow.
     /// </summary>
-    public static void WriteChangeContext(ByteWriter writer, ImmutableArray<ReplicaLocation> places)
+    public static void WriteChangeContext(ByteWriter writer, ImmutableArray<ReplicaLocation> locations)
     {
-        writer.VarUInt((ulong)places.Length);
-        foreach (ReplicaLocation place in places)
+        writer.VarUInt((ulong)locations.Length);
+        foreach (ReplicaLocation location in locations)
         {
-            writer.U64(place.Replica.Value);
-            writer.U64(place.Node.Value);
+            writer.U64(location.Replica.Value);
+            writer.U64(location.Node.Value);
         }
     }
 
-    /// <summary>Reads a context into <paramref name="places"/>. An empty context adds nothing.</summary>
+    /// <summary>Reads a context into <paramref name="locations"/>. An empty context adds nothing.</summary>
     /// <returns>
     /// The command that requested the change, which is applied together with the change; null if there is no such
     /// command.
     /// </returns>
-    public static QueuedCommand? ReadChangeContext(ReadOnlyMemory<byte> context, SortedList<ReplicaId, NodeId> places)
+    public static QueuedCommand? ReadChangeContext(
+        ReadOnlyMemory<byte> context, SortedList<ReplicaId, NodeId> locations)
     {
         if (context.IsEmpty) { return null; }
         var reader = new ByteReader(context.Span);
-        int count = reader.Count(reader.Remaining / 16);
-        for (int i = 0; i < count; i++) { places[new(reader.U64())] = new(reader.U64()); }
+        int count = reader.ReadCount(reader.Remaining / 16);
+        for (int i = 0; i < count; i++) { locations[new(reader.U64())] = new(reader.U64()); }
         if (reader.AtEnd) { return null; }
         ulong session = reader.U64();
         ulong sequence = reader.VarUInt();

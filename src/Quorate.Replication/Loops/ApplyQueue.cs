@@ -12,7 +12,7 @@ internal sealed class ApplyQueue
     private readonly PriorityQueue<Account, (long Used, long Order)> _waiting = new();
     private Account? _current; // Non-null only between Dequeue and Charge.
     private long _virtualTime;
-    private long _order;
+    private long _nextSequence;
 
     /// <summary>True if no replica waits.</summary>
     public bool IsEmpty => _waiting.Count == 0;
@@ -30,7 +30,7 @@ internal sealed class ApplyQueue
         // A keyspace earns no credit while it is idle.
         account.VirtualTime = Math.Max(account.VirtualTime, _virtualTime);
         account.Weight = keyspaces.LimitsOf(keyspace).Weight;
-        _waiting.Enqueue(account, (account.VirtualTime, _order++));
+        _waiting.Enqueue(account, (account.VirtualTime, _nextSequence++));
     }
 
     /// <summary>
@@ -52,7 +52,7 @@ internal sealed class ApplyQueue
         Account account = _current!;
         _current = null;
         account.VirtualTime += microseconds * KeyspaceLimits.DefaultWeight / account.Weight;
-        if (account.Replicas.Count > 0) { _waiting.Enqueue(account, (account.VirtualTime, _order++)); }
+        if (account.Replicas.Count > 0) { _waiting.Enqueue(account, (account.VirtualTime, _nextSequence++)); }
     }
 
     /// <summary>Drops the accounts of keyspaces that have no waiting replica.</summary>

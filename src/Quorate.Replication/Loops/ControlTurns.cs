@@ -37,7 +37,7 @@ internal sealed class ControlTurns(NodeCore node)
     public long Count { get; private set; }
 
     /// <summary>The total duration of the work in all control turns. Safe to read from any thread.</summary>
-    public long Microseconds { get; private set; }
+    public long TotalMicroseconds { get; private set; }
 
     /// <summary>Runs the work now or in the next control turn. Equal delegates are queued only once.</summary>
     public void Request(Action work)
@@ -92,7 +92,7 @@ internal sealed class ControlTurns(NodeCore node)
         (_deadline, _timeoutTicks, _arePaused) = (null, FirstTimeoutTicks, true);
         foreach (Action work in all) { Run(work); }
         _arePaused = false;
-        (Count, Microseconds) = (Count + 1, Microseconds + node.SystemLoop.Host.Microseconds - start);
+        (Count, TotalMicroseconds) = (Count + 1, TotalMicroseconds + node.SystemLoop.Host.Microseconds - start);
         foreach (ShardLoop loop in _dataLoops) { loop.Host.Resume(); }
     }
 

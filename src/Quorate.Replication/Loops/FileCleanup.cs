@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class FileCleanup(ShardLoop loop)
 {
-    private const int MaxElectionTimeouts = 64;
+    private const int MaxBackoffElectionTimeouts = 64;
 
     private readonly PriorityQueue<Action, long> _retries = new();
 
@@ -26,7 +26,7 @@ internal sealed class FileCleanup(ShardLoop loop)
     {
         if (failure is not DiskException { Fault: DiskFault.InUse }) { return; }
         _retries.Enqueue(
-            () => Run(name, delete, Math.Min(2 * electionTimeouts, MaxElectionTimeouts)),
+            () => Run(name, delete, Math.Min(2 * electionTimeouts, MaxBackoffElectionTimeouts)),
             loop.Now + ((long)electionTimeouts * loop.Config.Raft.ElectionTicks));
     }));
 }

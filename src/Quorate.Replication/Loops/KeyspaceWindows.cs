@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class KeyspaceWindows(ShardLoop loop)
 {
-    private const int BusyFraction = 256; // A leader is busy if its commands exceed 1/256 of the window.
+    private const int BusyThresholdDivisor = 256; // A leader is busy if its commands exceed 1/256 of the window.
 
     // The busy leaders of each keyspace, in the current and in the previous heartbeat interval.
     private Dictionary<ShardId, HashSet<ShardId>> _busyLeaders = [];
@@ -23,7 +23,7 @@ internal sealed class KeyspaceWindows(ShardLoop loop)
     public long ShareOf(Replica leader, long bytes)
     {
         long window = loop.Config.KeyspaceWindowBytes;
-        if (bytes <= window / BusyFraction || leader.IsSystem) { return long.MaxValue; }
+        if (bytes <= window / BusyThresholdDivisor || leader.IsSystem) { return long.MaxValue; }
         ShardId keyspace = loop.Keyspaces.Find(leader.Shard)?.Shard ?? leader.Shard;
         if (!_busyLeaders.TryGetValue(keyspace, out HashSet<ShardId>? leaders))
         {

@@ -8,7 +8,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
 {
-    private const int FullBytes = 1024 * 1024;
+    private const int BatchSizeLimit = 1024 * 1024;
     private const long MaxSpareBytes = 10 * 1024 * 1024;
 
     private readonly Queue<LogBatch> _inFlight = []; // Invariant: the host completes the batches in this order.
@@ -41,7 +41,7 @@ internal sealed class LogLane(INodeHost host, int loop, bool isSystem)
     /// </summary>
     public void SubmitIfFull()
     {
-        if (OpenBatch.Records.Bytes >= FullBytes) { Submit(); }
+        if (OpenBatch.Records.Bytes >= BatchSizeLimit) { Submit(); }
     }
 
     /// <summary>Hands the open batch to the host.</summary>

@@ -6,12 +6,12 @@ namespace Quorate.Replication;
 /// Batches an event loop's outgoing messages of one priority into one frame per peer. A frame starts with the id of
 /// this node's data directory, which is followed by the messages (items).
 /// </summary>
-internal sealed class Outbox(ShardLoop loop, ulong directory, bool isUrgent)
+internal sealed class Outbox(ShardLoop loop, ulong directoryId, bool isUrgent)
 {
     // An urgent frame cannot overtake a frame that is already being sent, so a frame is sent when it reaches this size.
     // The last item may make a frame larger.
-    private const int FullBytes = 256 * 1024;
-    private const int MaxKeptBytes = 8 * 1024 * 1024;
+    private const int FrameSizeLimit = 256 * 1024;
+    private const int MaxRetainedBytes = 8 * 1024 * 1024;
 
     private readonly SortedList<NodeId, ByteWriter> _frames = [];
 
@@ -22,8 +22,8 @@ internal sealed class Outbox(ShardLoop loop, ulong directory, bool isUrgent)
     public ByteWriter FrameTo(NodeId peer)
     {
         if (!_frames.TryGetValue(peer, out ByteWriter? frame)) { _frames.Add(peer, frame = new(1024)); }
-        if (frame.Length >= FullBytes) { Send(peer, frame); }
-        if (frame.Length == 0) { frame.U64(directory); }
+        if (frame.Length >= FrameSizeLimit) { Send(peer, frame); }
+        if (frame.Length == 0) { frame.U64(directoryId); }
         HasWork = true;
         return frame;
     }
@@ -45,6 +45,6 @@ internal sealed class Outbox(ShardLoop loop, ulong directory, bool isUrgent)
     private void Send(NodeId peer, ByteWriter frame)
     {
         if (!loop.View.IsFenced(peer)) { loop.Host.Send(peer, frame.WrittenMemory, isUrgent); }
-        frame.Clear(MaxKeptBytes);
+        frame.Clear(MaxRetainedBytes);
     }
 }

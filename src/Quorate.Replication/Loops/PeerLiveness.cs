@@ -11,7 +11,7 @@ internal sealed class PeerLiveness(ShardLoop loop)
 {
     // For each peer: the tick since which it has been continuously live, and the tick of its last frame.
     private readonly SortedDictionary<NodeId, (long Since, long Last)> _peers = [];
-    private long _lastLivenessPeriod;
+    private long _lastLivenessEpoch;
 
     /// <summary>
     /// The live peers, each with an epoch number. A peer gets a new epoch number whenever it becomes live again after a
@@ -27,13 +27,13 @@ internal sealed class PeerLiveness(ShardLoop loop)
     public bool IsLive(NodeId member) => member == loop.Config.Node || LivePeers.ContainsKey(member);
 
     /// <summary>True if a peer is live, and last became live at or after this tick.</summary>
-    public bool HasReturnedSince(NodeId peer, long tick) =>
+    public bool HasBecomeLiveSince(NodeId peer, long tick) =>
         _peers.TryGetValue(peer, out (long Since, long Last) ticks) && ticks.Since >= tick && IsLive(peer);
 
     /// <summary>
     /// The milliseconds since the peer's last frame; null if the peer is not in <see cref="ConnectedPeers"/>.
     /// </summary>
-    public long? SilenceOf(NodeId peer) => _peers.TryGetValue(peer, out (long Since, long Last) ticks)
+    public long? MillisecondsSinceLastFrame(NodeId peer) => _peers.TryGetValue(peer, out (long Since, long Last) ticks)
         ? (loop.Now - ticks.Last) * loop.Config.TickMilliseconds
         : null;
 
@@ -42,7 +42,7 @@ internal sealed class PeerLiveness(ShardLoop loop)
     {
         bool isNew = !LivePeers.ContainsKey(peer);
         _peers[peer] = (isNew ? loop.Now : _peers[peer].Since, loop.Now);
-        if (isNew) { LivePeers = LivePeers.Add(peer, ++_lastLivenessPeriod); }
+        if (isNew) { LivePeers = LivePeers.Add(peer, ++_lastLivenessEpoch); }
     }
 
     /// <summary>Records that the connection to a peer broke. Called on the system loop.</summary>
@@ -66,9 +66,9 @@ internal sealed class PeerLiveness(ShardLoop loop)
     {
         if (livePeers == LivePeers) { return; }
         foreach (NodeId gone in LivePeers.Keys.Except(livePeers.Keys)) { _peers.Remove(gone); }
-        foreach ((NodeId peer, long period) in livePeers)
+        foreach ((NodeId peer, long epoch) in livePeers)
         {
-            if (LivePeers.GetValueOrDefault(peer) != period) { _peers[peer] = (loop.Now, loop.Now); }
+            if (LivePeers.GetValueOrDefault(peer) != epoch) { _peers[peer] = (loop.Now, loop.Now); }
         }
 
         LivePeers = livePeers;

@@ -9,14 +9,14 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class Scrubber(ShardLoop loop)
 {
-    private const long SliceBytes = 256 * 1024; // One job reads for a millisecond or two.
+    private const long BytesPerJob = 256 * 1024; // One job reads for a millisecond or two.
 
     // The shards of the current pass over all replicas.
     private ShardId[] _pass = [];
     private int _passIndex; // The shard of _pass that is being scrubbed.
     private bool _hasBegunShard;
     private bool _isRunning;
-    private ShardId? _urgent;
+    private ShardId? _urgentShard;
     private long _nextPassTick;
     // The token bucket of the rate limit.
     private long _tokens; // In thousandths of a byte; negative if a job read more than it was asked to.
@@ -27,8 +27,8 @@ internal sealed class Scrubber(ShardLoop loop)
     /// </summary>
     public void ScrubNow(ShardId shard)
     {
-        if (_urgent is not null || loop.Find(shard) is not { } replica) { return; }
-        (_urgent, _hasBegunShard) = (shard, false); // The pass will restart its current shard.
+        if (_urgentShard is not null || loop.Find(shard) is not { } replica) { return; }
+        (_urgentShard, _hasBegunShard) = (shard, false); // The pass will restart its current shard.
         replica.Engine.BeginScrub();
     }
 
@@ -36,22 +36,22 @@ internal sealed class Scrubber(ShardLoop loop)
     /// <param name="activeLoops">The number of loops that share the rate.</param>
     public void Tick(int activeLoops)
     {
-        if (_urgent is { } urgent)
+        if (_urgentShard is { } urgent)
         {
             if (_isRunning) { return; }
-            if (FindScrubbable(urgent) is { } target && target.Engine.NextScrub(SliceBytes) is { } job)
+            if (FindScrubbable(urgent) is { } target && target.Engine.NextScrub(BytesPerJob) is { } job)
             {
                 Run(target, job);
             }
-            else { _urgent = null; }
+            else { _urgentShard = null; }
             return;
         }
 
         long rate = loop.Config.ScrubBytesPerSecond;
         if (rate == 0) { return; }
         long earned = Math.Max(1, rate * loop.Config.TickMilliseconds / activeLoops);
-        _tokens = Math.Min(SliceBytes * 1000, _tokens + earned);
-        if (!_isRunning && _tokens >= Math.Min(SliceBytes, rate) * 1000 && loop.TicksWithSkips >= _nextPassTick)
+        _tokens = Math.Min(BytesPerJob * 1000, _tokens + earned);
+        if (!_isRunning && _tokens >= Math.Min(BytesPerJob, rate) * 1000 && loop.TicksWithSkips >= _nextPassTick)
         {
             ContinuePass();
         }
@@ -71,7 +71,7 @@ internal sealed class Scrubber(ShardLoop loop)
             if (FindScrubbable(_pass[_passIndex]) is not { } replica) { continue; }
             if (!_hasBegunShard) { replica.Engine.BeginScrub(); }
             _hasBegunShard = true;
-            if (replica.Engine.NextScrub(SliceBytes) is not { } job) { continue; }
+            if (replica.Engine.NextScrub(BytesPerJob) is not { } job) { continue; }
             Run(replica, job);
             return;
         }

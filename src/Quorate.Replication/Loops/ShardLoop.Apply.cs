@@ -52,7 +52,7 @@ public sealed partial class ShardLoop
     {
         try
         {
-            replica.ApplySlice(Config.SliceBytes, time);
+            replica.ApplyCommitted(Config.ApplyBatchBytes, time);
         }
         catch (Exception failure)
             when (replica.IsRestored && replica.Shard != ShardId.First && MalformedRecord.MayCause(failure))
@@ -74,30 +74,30 @@ public sealed partial class ShardLoop
         {
             if (!replica.IsSystem) { continue; }
             if (replica.HasCommitted) { _budget.Begin(); }
-            Visit(replica);
+            ApplyAndCheck(replica);
         }
 
         foreach (Replica replica in dirty)
         {
             if (replica.IsSystem) { continue; }
-            if (replica.HasCommitted) { _applies.Add(replica, Keyspaces); }
-            else { Visit(replica); }
+            if (replica.HasCommitted) { _applyQueue.Add(replica, Keyspaces); }
+            else { ApplyAndCheck(replica); }
         }
 
-        if (_applies.IsEmpty) { return; }
+        if (_applyQueue.IsEmpty) { return; }
         long start = _budget.Begin();
         do
         {
-            Visit(_applies.Dequeue());
+            ApplyAndCheck(_applyQueue.Dequeue());
             long end = _budget.ReadClock();
-            _applies.Charge(end - start);
+            _applyQueue.Charge(end - start);
             start = end;
         }
-        while (!_applies.IsEmpty && !_budget.IsExhausted);
+        while (!_applyQueue.IsEmpty && !_budget.IsExhausted);
         IsBusy |= _budget.IsExhausted;
     }
 
-    private void Visit(Replica replica)
+    private void ApplyAndCheck(Replica replica)
     {
         try
         {
@@ -123,6 +123,6 @@ public sealed partial class ShardLoop
     {
         replica.AwaitsReplacement = true;
         if (IsSystem) { _member.ReplaceDamaged(replica); }
-        else { RunOnSystemLoop(() => _member.RunInControlTurn(() => _member.ReplaceDamaged(replica))); }
+        else { RunOnSystemLoop(() => _member.RunWithLoopsPaused(() => _member.ReplaceDamaged(replica))); }
     }
 }

@@ -9,9 +9,9 @@ namespace Quorate.Replication;
 /// </summary>
 public sealed partial class ShardLoop
 {
-    private readonly Outbox _urgent;
-    private readonly Outbox _bulk;
-    private readonly List<QueuedCommand> _received = [];
+    private readonly Outbox _urgentOutbox;
+    private readonly Outbox _bulkOutbox;
+    private readonly List<QueuedCommand> _receivedCommands = [];
     private readonly List<ulong> _receivedSequences = [];
 
     /// <summary>
@@ -54,13 +54,13 @@ public sealed partial class ShardLoop
     internal ByteWriter FrameTo(NodeId peer, bool isUrgent)
     {
         CheckOwner();
-        return (isUrgent ? _urgent : _bulk).FrameTo(peer);
+        return (isUrgent ? _urgentOutbox : _bulkOutbox).FrameTo(peer);
     }
 
     private void SendFrames()
     {
-        _urgent.Send();
-        _bulk.Send();
+        _urgentOutbox.Send();
+        _bulkOutbox.Send();
     }
 
     private bool ReceiveForShard(NodeId from, ShardId shard, PeerItem item, ReadOnlyMemory<byte> body)
@@ -83,23 +83,23 @@ public sealed partial class ShardLoop
                 return true;
 
             case PeerItem.Forward:
-                _received.Clear();
-                if (!PeerFrame.TryReadForward(body, out _, _received, out int level)) { return false; }
+                _receivedCommands.Clear();
+                if (!PeerFrame.TryReadForward(body, out _, _receivedCommands, out int level)) { return false; }
                 RaiseLevel(level);
-                replica?.OnForwarded(from, _received);
-                _received.Clear(); // The commands would otherwise keep the frame in memory.
+                replica?.OnForwarded(from, _receivedCommands);
+                _receivedCommands.Clear(); // The commands would otherwise keep the frame in memory.
                 return true;
 
             case PeerItem.OrderedForward:
-                _received.Clear();
-                if (!PeerFrame.TryReadOrderedForward(body, out ForwardHeader header, _received, out level))
+                _receivedCommands.Clear();
+                if (!PeerFrame.TryReadOrderedForward(body, out ForwardHeader header, _receivedCommands, out level))
                 {
                     return false;
                 }
 
                 RaiseLevel(level);
-                replica?.OnForwarded(from, header, _received);
-                _received.Clear();
+                replica?.OnForwarded(from, header, _receivedCommands);
+                _receivedCommands.Clear();
                 return true;
 
             case PeerItem.ForwardRefused:

@@ -152,7 +152,7 @@ public sealed partial class ShardLoop
     /// </summary>
     internal void RetryStandbyGates()
     {
-        if (View.Standby != StandbyState.None) { RunOnSystemLoop(_member.Standby.ReopenGates); }
+        if (View.Standby != StandbyState.None) { RunOnSystemLoop(_member.Standby.RetryBlockedGates); }
     }
 
     /// <inheritdoc cref="NodeCore.Peek"/>
@@ -170,7 +170,7 @@ public sealed partial class ShardLoop
     /// <summary>
     /// Moves votes between the members of the cluster group; see <see cref="PlacementRunner.RebalanceVotes"/>.
     /// </summary>
-    internal bool ShareVotes(Replica mapReplica, NodeId with = default, NodeId without = default) =>
+    internal bool RebalanceVotes(Replica mapReplica, NodeId with = default, NodeId without = default) =>
         _member.Runner is { } runner && Map.Placements is { } table
             && runner.RebalanceVotes(mapReplica, table, with, without);
 

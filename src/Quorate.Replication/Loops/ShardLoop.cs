@@ -16,14 +16,14 @@ public sealed partial class ShardLoop
 
     // Invariant: each replica here has this loop as its owner, until Close empties the table.
     private readonly Dictionary<ShardId, Replica> _replicas = [];
-    private readonly Dictionary<ShardId, UsedNumbers> _departed = [];
+    private readonly Dictionary<ShardId, UsedReplicaIds> _usedNumbersOfRemovedReplicas = [];
     private readonly List<Replica> _statusChanged = [];
-    private readonly ApplyQueue _applies = new();
+    private readonly ApplyQueue _applyQueue = new();
     private readonly TurnBudget _budget;
     private List<Replica> _dirty = [];
     private List<Replica> _dirtySpare = [];
     private ulong _uniqueIdCount;
-    private long _trimmedAt;
+    private long _lastTrimTick;
     private bool _isInTurn;
     private bool _isClosed;
 
@@ -31,12 +31,12 @@ public sealed partial class ShardLoop
     {
         (_member, Index, Host, _random) = (member, index, host, random);
         (Config, View) = (member.Config, member.View);
-        _budget = new(host, Config.TurnMicroseconds);
+        _budget = new(host, Config.ApplyBudgetMicroseconds);
         PayloadPool = new(Config.OverwritesFreedPayloads);
         SystemLog = new(host, index, isSystem: true);
         DataLog = new(host, index, isSystem: false);
-        _urgent = new(this, member.DirectoryId, isUrgent: true);
-        _bulk = new(this, member.DirectoryId, isUrgent: false);
+        _urgentOutbox = new(this, member.DirectoryId, isUrgent: true);
+        _bulkOutbox = new(this, member.DirectoryId, isUrgent: false);
         (Liveness, Sleep, Scrubber, Quota) = (new(this), new(this), new(this), new(this));
         (Cleanup, FirstElections, WriteMemory, Windows) = (new(this), new(this), new(Config), new(this));
     }
@@ -158,9 +158,9 @@ public sealed partial class ShardLoop
     public void Tick(long unixMilliseconds, long milliseconds)
     {
         Now++;
-        long age = Now + (Host.SkippedMilliseconds / Config.TickMilliseconds);
-        if (age > TicksWithSkips + 1) { Sleep.ForceFullTick(); }
-        TicksWithSkips = age;
+        long ticksWithSkips = Now + (Host.SkippedMilliseconds / Config.TickMilliseconds);
+        if (ticksWithSkips > TicksWithSkips + 1) { Sleep.ForceFullTick(); }
+        TicksWithSkips = ticksWithSkips;
         Milliseconds = milliseconds;
         if (IsSystem) { _member.BeginTick(unixMilliseconds); }
         Quota.InvalidateTotals();
@@ -174,10 +174,10 @@ public sealed partial class ShardLoop
         // Repeat the transfers, because an earlier transfer's target may have failed.
         if (View.IsStopping && Now % Config.Raft.HeartbeatTicks == 0) { TransferAllLeaderships(); }
         Scrubber.Tick(CountScrubbingLoops());
-        if (TicksWithSkips - _trimmedAt < 60L * Config.Raft.ElectionTicks) { return; }
-        _trimmedAt = TicksWithSkips;
+        if (TicksWithSkips - _lastTrimTick < 60L * Config.Raft.ElectionTicks) { return; }
+        _lastTrimTick = TicksWithSkips;
         PayloadPool.Trim();
-        _applies.Trim();
+        _applyQueue.Trim();
     }
 
     /// <summary>
@@ -250,7 +250,7 @@ public sealed partial class ShardLoop
         Apply(dirty);
         SendFrames();
         _isInTurn = false;
-        return _dirty.Count > 0 || !_applies.IsEmpty || (IsSystem && _member.HasControllerWork);
+        return _dirty.Count > 0 || !_applyQueue.IsEmpty || (IsSystem && _member.HasControllerWork);
     }
 
     /// <summary>
@@ -308,13 +308,14 @@ public sealed partial class ShardLoop
     /// Remembers the sequence numbers and IDs that a removed replica has used, because its shard may be assigned to
     /// this node again.
     /// </summary>
-    internal void SaveUsedNumbers(Replica departed) => _departed[departed.Shard] = departed.UsedIdentifiers;
+    internal void SaveUsedNumbers(Replica departed) =>
+        _usedNumbersOfRemovedReplicas[departed.Shard] = departed.UsedIdentifiers;
 
     /// <summary>
     /// Returns the sequence numbers and IDs that the shard's previous replica has used. Returns the default value if no
     /// replica of the shard has been removed since the node started.
     /// </summary>
-    internal UsedNumbers UsedNumbersOf(ShardId shard) => _departed.GetValueOrDefault(shard);
+    internal UsedReplicaIds UsedNumbersOf(ShardId shard) => _usedNumbersOfRemovedReplicas.GetValueOrDefault(shard);
 
     /// <summary>Marks the replica for processing in the next <see cref="Flush"/>.</summary>
     internal void MarkDirty(Replica replica)
@@ -416,7 +417,7 @@ public sealed partial class ShardLoop
     // removed from this node.
     private bool TryHandOff(ProposeRequest request, Replica? tombstone)
     {
-        UsedNumbers used = tombstone?.UsedIdentifiers ?? UsedNumbersOf(request.Shard);
+        UsedReplicaIds used = tombstone?.UsedIdentifiers ?? UsedNumbersOf(request.Shard);
         if (used.Requests is not { } numbers || !CanHandOffCommands(request.Shard)) { return false; }
         ulong sequence = numbers.SkipSequence();
         // If the shard is assigned to this node again meanwhile, the new replica must not let a later command overtake

@@ -83,7 +83,7 @@ internal sealed class SleepScheduler(ShardLoop loop)
             if (replica.IsAsleep) { replica.Sleep.IsInTickList = false; }
             return replica.IsAsleep;
         });
-        CheckSleepers();
+        CheckSleepingReplicas();
         FlushNext();
         if (loop.Now % loop.Config.Raft.HeartbeatTicks == 0) { PublishKeepalivePeers(); }
     }
@@ -114,7 +114,7 @@ internal sealed class SleepScheduler(ShardLoop loop)
     // A check of all sleeping replicas is due whenever the set of live peers changes, and once per election timeout.
     // The check is spread over a heartbeat interval, so that the shards of a failed leader do not all wake at the same
     // time.
-    private void CheckSleepers()
+    private void CheckSleepingReplicas()
     {
         ulong livePeersHash = 0;
         foreach ((NodeId peer, _) in loop.Liveness.LivePeers)

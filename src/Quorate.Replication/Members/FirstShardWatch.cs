@@ -68,7 +68,7 @@ internal sealed class FirstShardWatch(ShardLoop loop, Replica replica, RaftCore 
         if (first.Role == Role.Leader) { return false; }
         ReplicaMembers members = replica.Members;
         ReplicaId target = first.Leader.IsNone ? ReplicaId.None : members.ReplicaOn(first.NodeOf(first.Leader));
-        if (members.Standbys.Contains(target)) { loop.ShareVotes(replica, with: members.PlaceOf(target)); }
+        if (members.Standbys.Contains(target)) { loop.RebalanceVotes(replica, with: members.NodeOfReplica(target)); }
         else if (CanTransferTo(target)) { replica.TransferLeadership(target); }
         return true;
     }

@@ -30,7 +30,7 @@ internal sealed class MemberChanges(
     {
         if (cluster is null) { return false; }
         ReadOnlySpan<byte> bytes = command.Span;
-        return HostCommand.IsFreeze(bytes) || HostCommand.IsPlacement(bytes) || cluster.ChangesMembers(bytes)
+        return HostCommand.IsFreeze(bytes) || HostCommand.IsPlacementCommand(bytes) || cluster.ChangesMembers(bytes)
             || cluster.AffectsMemberChanges(bytes) || (AreRecordsMoving && cluster.IsClusterCommand(bytes));
     }
 
@@ -43,7 +43,7 @@ internal sealed class MemberChanges(
         while (queue.PeekMembershipCommand() is { } queued)
         {
             if (!raft.CanChangeMembership) { return; }
-            if (queue.IsRefusalPending) { return; }
+            if (queue.IsRefusedChangePending) { return; }
             if (AreRecordsMoving) { return; }
             if (firstShard.AwaitsRemoval) { return; }
             if (!NeedsValidation(queued))
@@ -54,7 +54,7 @@ internal sealed class MemberChanges(
 
             if (DeferToFirstShard(queued)) { return; }
             MemberVerdict? verdict =
-                cluster!.ValidateMemberChange(queued.Command.Span, MemberFacts(), loop.NewNodeId(), replica.Engine);
+                cluster!.ValidateMemberChange(queued.Command.Span, GetMemberHealth(), loop.NewNodeId(), replica.Engine);
             if (verdict is not { Steps.IsEmpty: false })
             {
                 queue.RefuseMembershipCommand(verdict is null ? queued : queued with { Command = verdict.Command });
@@ -89,14 +89,14 @@ internal sealed class MemberChanges(
     /// Proposes a membership change that has no accompanying command. The entry records the nodes of the added
     /// replicas.
     /// </summary>
-    public ProposeOutcome Propose(MembershipChange change, ImmutableArray<ReplicaLocation> places)
+    public ProposeOutcome Propose(MembershipChange change, ImmutableArray<ReplicaLocation> locations)
     {
         if (replica.IsTombstoned) { return ProposeOutcome.NotLeader; }
         if (RecordsState == ClusterRecordsState.Frozen) { return ProposeOutcome.MembershipRefused; }
-        if (queue.IsRefusalInLog) { return ProposeOutcome.MembershipRefused; }
+        if (queue.IsRefusedChangeInLog) { return ProposeOutcome.MembershipRefused; }
         var context = new ByteWriter();
-        HostRecords.WriteChangeContext(context, places);
-        ProposeOutcome outcome = Append(change with { Context = context.Detach() }, places);
+        HostRecords.WriteChangeContext(context, locations);
+        ProposeOutcome outcome = Append(change with { Context = context.Detach() }, locations);
 
         // The caller may be ShardLoop.Flush. The loop would flush forever if a rejected change marked the replica
         // dirty.
@@ -110,7 +110,7 @@ internal sealed class MemberChanges(
     public void RemoveLostMember(NodeId member)
     {
         if (!raft.CanChangeMembership) { return; }
-        if (queue.IsRefusalPending) { return; }
+        if (queue.IsRefusedChangePending) { return; }
         if (replica.IsHalted) { return; }
         if (RecordsState != ClusterRecordsState.Kept) { return; }
         if (Members.ReplicaOn(member).IsNone) { return; }
@@ -146,14 +146,14 @@ internal sealed class MemberChanges(
         ReplicaId leaving = Members.ReplicaOn(node);
         if (!raft.Membership.Voters.Contains(leaving)) { return false; }
         ReplicaId[] others = [.. raft.Membership.Voters.Where(voter => voter != leaving)];
-        if (loop.ShareVotes(replica, without: node)) { return true; }
+        if (loop.RebalanceVotes(replica, without: node)) { return true; }
         return !replica.Peers.ReachesQuorumOf(others);
     }
 
     private ProposeOutcome ProposeAccepted(MemberVerdict verdict, in QueuedCommand command)
     {
         var steps = ImmutableArray.CreateBuilder<(MembershipStep, ReplicaId)>();
-        var places = ImmutableArray.CreateBuilder<ReplicaLocation>();
+        var locations = ImmutableArray.CreateBuilder<ReplicaLocation>();
         foreach (MemberStep step in verdict.Steps)
         {
             ReplicaId member = Members.ReplicaOn(step.Node);
@@ -161,7 +161,7 @@ internal sealed class MemberChanges(
             {
                 // The node is new to the cluster, so its node ID has never been used as a replica ID either.
                 member = new ReplicaId(step.Node.Value);
-                places.Add(new ReplicaLocation(member, step.Node));
+                locations.Add(new ReplicaLocation(member, step.Node));
             }
 
             steps.Add((step.Kind switch
@@ -174,25 +174,25 @@ internal sealed class MemberChanges(
         }
 
         var context = new ByteWriter();
-        HostRecords.WriteChangeContext(context, places.ToImmutable());
+        HostRecords.WriteChangeContext(context, locations.ToImmutable());
         EntryPayload.WriteCommand(context, command with { Command = verdict.Command });
-        return Append(new(steps.ToImmutable(), JointTransition.Auto, context.Detach()), places.ToImmutable());
+        return Append(new(steps.ToImmutable(), JointTransition.Auto, context.Detach()), locations.ToImmutable());
     }
 
-    private ProposeOutcome Append(MembershipChange change, ImmutableArray<ReplicaLocation> places)
+    private ProposeOutcome Append(MembershipChange change, ImmutableArray<ReplicaLocation> locations)
     {
         ProposeOutcome outcome = raft.ProposeMembership(change, out _);
-        if (outcome == ProposeOutcome.Appended) { Members.AddPlaces(places); }
+        if (outcome == ProposeOutcome.Appended) { Members.AddReplicaNodes(locations); }
         return outcome;
     }
 
-    private ImmutableArray<MemberHealth> MemberFacts()
+    private ImmutableArray<MemberHealth> GetMemberHealth()
     {
         RaftStatus status = raft.Status;
-        return [.. status.Membership.All.Select(member => FactOf(member, status)).OrderBy(static fact => fact.Node)];
+        return [.. status.Membership.All.Select(member => HealthOf(member, status)).OrderBy(static fact => fact.Node)];
     }
 
-    private MemberHealth FactOf(ReplicaId member, RaftStatus status)
+    private MemberHealth HealthOf(ReplicaId member, RaftStatus status)
     {
         bool isLeader = member == replica.Id;
         bool isReachable = isLeader || replica.Peers.IsReachable(member);
@@ -207,6 +207,6 @@ internal sealed class MemberChanges(
         bool isInSync = isReachable && replica.Peers.IsNodeReachable(member)
             && ReplicaPeers.IsInSync(match, status.LastIndex)
             && firstShard.IsInSync(member);
-        return new(Members.PlaceOf(member), !Members.IsFullMember(member), isReachable, isInSync, isLeader);
+        return new(Members.NodeOfReplica(member), !Members.IsFullMember(member), isReachable, isInSync, isLeader);
     }
 }

@@ -15,7 +15,7 @@ internal sealed class ReachabilityMonitor(ShardLoop loop, Replica replica)
 
     // The last known leader, and the last tick at which this replica knew of a leader.
     private ReplicaId _lastLeader;
-    private long _leaderSeenAt;
+    private long _lastLeaderTick;
     private long _leaderSince;
     private NodeId[] _reachable = [];
 
@@ -23,7 +23,7 @@ internal sealed class ReachabilityMonitor(ShardLoop loop, Replica replica)
     private NodeId[]? _pendingNotice;
 
     private bool IsWatching =>
-        replica.Role == Role.Leader && !replica.IsHalted && loop.Level >= FeatureLevel.ReachNotices;
+        replica.Role == Role.Leader && !replica.IsHalted && loop.Level >= FeatureLevel.ReachabilityNotices;
 
     /// <summary>
     /// Runs in a tick in which the event loop would skip this replica. Returns true if <see cref="Check"/> must run.
@@ -49,10 +49,11 @@ internal sealed class ReachabilityMonitor(ShardLoop loop, Replica replica)
         bool isNewTerm = replica.Term != _lastCheck.Term;
         (_lastCheck, _leaderSince) = (inputs, isNewTerm ? loop.Now : _leaderSince);
         NodeId[] reachable =
-            [.. replica.Members.Places.Where(place => IsReachable(place.Key)).Select(static place => place.Value)];
+            [.. replica.Members.ReplicaNodes.Where(place => IsReachable(place.Key)).Select(
+                static place => place.Value)];
         if (isNewTerm) { _pendingNotice = Array.FindAll(reachable, member => !MayHaveRestarted(member)); }
         else if (!Array.TrueForAll(_reachable, member => reachable.Contains(member))) { QueueNotice(reachable); }
-        (_reachable, _lastLeader, _leaderSeenAt) = (reachable, replica.Id, loop.Now);
+        (_reachable, _lastLeader, _lastLeaderTick) = (reachable, replica.Id, loop.Now);
         if (_pendingNotice is not { } members) { return; }
         _pendingNotice = null;
         replica.Propose(new HostRequest(OnCompleted)
@@ -70,14 +71,14 @@ internal sealed class ReachabilityMonitor(ShardLoop loop, Replica replica)
 
     private void RecordLeader()
     {
-        if (!replica.Leader.IsNone) { (_lastLeader, _leaderSeenAt) = (replica.Leader, loop.Now); }
+        if (!replica.Leader.IsNone) { (_lastLeader, _lastLeaderTick) = (replica.Leader, loop.Now); }
     }
 
     private bool HasChanged()
     {
         if (replica.Term != _lastCheck.Term || _pendingNotice is not null) { return true; }
         int matched = 0;
-        foreach ((ReplicaId other, NodeId member) in replica.Members.Places)
+        foreach ((ReplicaId other, NodeId member) in replica.Members.ReplicaNodes)
         {
             if (!IsReachable(other)) { continue; }
             if (matched == _reachable.Length || _reachable[matched++] != member) { return true; }
@@ -99,5 +100,5 @@ internal sealed class ReachabilityMonitor(ShardLoop loop, Replica replica)
     // follower takes up to that long to notice that its leader has failed.
     private bool MayHaveRestarted(NodeId member) =>
         _lastLeader.IsNone
-            || loop.Liveness.HasReturnedSince(member, _leaderSeenAt - (2 * loop.Config.Raft.ElectionTicks));
+            || loop.Liveness.HasBecomeLiveSince(member, _lastLeaderTick - (2 * loop.Config.Raft.ElectionTicks));
 }

@@ -28,7 +28,7 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     private (Term Term, LogIndex LastIndex, long Tick) _lastChange;
 
     /// <summary>The node of each known replica, in order of id.</summary>
-    public IReadOnlyDictionary<ReplicaId, NodeId> Places => _replicaNodes;
+    public IReadOnlyDictionary<ReplicaId, NodeId> ReplicaNodes => _replicaNodes;
 
     /// <summary>
     /// The full members that have no vote because the number of voters is limited (<see cref="ClusterVotes"/>).
@@ -58,8 +58,8 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
             {
                 _voters =
                 [
-                    .. Membership.Voters.Select(voter => new ReplicaLocation(voter, PlaceOf(voter)))
-                        .Where(static place => place.Node != NodeId.None),
+                    .. Membership.Voters.Select(voter => new ReplicaLocation(voter, NodeOfReplica(voter)))
+                        .Where(static location => location.Node != NodeId.None),
                 ];
             }
 
@@ -95,7 +95,7 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     /// <summary>
     /// Returns the node of a current or former replica; <see cref="NodeId.None"/> if the node is unknown.
     /// </summary>
-    public NodeId PlaceOf(ReplicaId member) => _replicaNodes.GetValueOrDefault(member);
+    public NodeId NodeOfReplica(ReplicaId member) => _replicaNodes.GetValueOrDefault(member);
 
     /// <summary>
     /// Returns the group's replica on a node, or <see cref="ReplicaId.None"/>. While a new replica replaces an old
@@ -106,7 +106,7 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
         ReplicaId found = ReplicaId.None;
         foreach (ReplicaId member in Membership.All)
         {
-            if (PlaceOf(member) != node) { continue; }
+            if (NodeOfReplica(member) != node) { continue; }
             if (found.IsNone) { found = member; }
             else if (Membership.IsVoter(member)) { found = member; }
         }
@@ -127,13 +127,13 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
                 : throw new CorruptFileException(replica.Directory, 0, "the membership record is malformed");
         }
 
-        foreach (ReplicaLocation place in descriptor.Voters) { _replicaNodes[place.Replica] = place.Node; }
+        foreach (ReplicaLocation location in descriptor.Voters) { _replicaNodes[location.Replica] = location.Node; }
         if (replica.IsBlank) { return Membership.Empty; } // The members may have changed since the shard was created.
 
         // The record is written immediately, so that every snapshot of this store contains the membership. The record
         // becomes visible with the first applied entry. Until the record is flushed, the descriptor supplies the same
         // membership.
-        var created = Membership.Of(descriptor.Voters.Select(static place => place.Replica));
+        var created = Membership.Of(descriptor.Voters.Select(static location => location.Replica));
         WriteMembership(created);
         return created;
     }
@@ -162,9 +162,9 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     }
 
     /// <summary>Records the nodes of the replicas in a change that this replica has proposed.</summary>
-    public void AddPlaces(ImmutableArray<ReplicaLocation> places)
+    public void AddReplicaNodes(ImmutableArray<ReplicaLocation> locations)
     {
-        foreach (ReplicaLocation place in places) { _replicaNodes[place.Replica] = place.Node; }
+        foreach (ReplicaLocation location in locations) { _replicaNodes[location.Replica] = location.Node; }
         NotifyChanged();
     }
 
@@ -174,8 +174,8 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     public QueuedCommand? ReadContext(
         MembershipChange change) => HostRecords.ReadChangeContext(change.Context, _replicaNodes);
 
-    /// <summary>Returns a copy of <see cref="Places"/> that the caller may change.</summary>
-    public SortedList<ReplicaId, NodeId> CopyPlaces() => new(_replicaNodes);
+    /// <summary>Returns a copy of <see cref="ReplicaNodes"/> that the caller may change.</summary>
+    public SortedList<ReplicaId, NodeId> CopyReplicaNodes() => new(_replicaNodes);
 
     /// <summary>
     /// Stores the membership that Raft has just applied. The parameter is the log's current last index.
@@ -223,7 +223,7 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
         if (table is null) { return standbys; }
         if (AwaitsPromotion(table)) { return standbys; }
         return standbys.Except(
-            standbys.Where(member => table.TraitsOf(PlaceOf(member)).Standby == StandbyRole.Demoting));
+            standbys.Where(member => table.TraitsOf(NodeOfReplica(member)).Standby == StandbyRole.Demoting));
     }
 
     // True until the joint membership change of a switchover is applied. When the group leaves that joint membership,
@@ -232,10 +232,10 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
         member => member.Standby == StandbyRole.Promoting && !Membership.IsVoter(ReplicaOn(member.Node)));
 
     private IEnumerable<NodeId> NodesOf(IEnumerable<ReplicaId> members) =>
-        members.Select(PlaceOf).Where(static node => node != NodeId.None);
+        members.Select(NodeOfReplica).Where(static node => node != NodeId.None);
 
     private Placement PlacementOf(ReplicaId member) =>
-        new(member, PlaceOf(member), IsFullMember(member) ? ReplicaRole.Voter : ReplicaRole.Learner);
+        new(member, NodeOfReplica(member), IsFullMember(member) ? ReplicaRole.Voter : ReplicaRole.Learner);
 
     private void WriteMembership(Membership membership)
     {

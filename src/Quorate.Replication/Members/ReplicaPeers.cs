@@ -41,7 +41,7 @@ internal sealed class ReplicaPeers(ShardLoop loop, Replica replica, RaftCore raf
     /// <summary>Called when this replica wakes. Restarts the timeout of each replica whose node is reachable.</summary>
     public void RestartTimeouts()
     {
-        foreach ((ReplicaId other, NodeId node) in replica.Members.Places)
+        foreach ((ReplicaId other, NodeId node) in replica.Members.ReplicaNodes)
         {
             if (loop.Liveness.IsLive(node)) { RecordContact(other); }
         }

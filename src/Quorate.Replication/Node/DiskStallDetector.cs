@@ -16,7 +16,7 @@ internal sealed class DiskStallDetector(NodeCore node, PlacementRunner? placemen
     private readonly LogLane[] _lanes =
         [.. node.Loops.SelectMany(static loop => new[] { loop.SystemLog, loop.DataLog })];
     // For each lane (ordered stream of WAL batches): the number of batches submitted by _waitStartTick.
-    private readonly long[] _awaited = new long[2 * node.Loops.Length];
+    private readonly long[] _awaitedBatchCounts = new long[2 * node.Loops.Length];
     private long _waitStartTick;
     private long _nextTransferTick;
     private bool _isFull;
@@ -33,7 +33,7 @@ internal sealed class DiskStallDetector(NodeCore node, PlacementRunner? placemen
         bool isLate = node.Now - _waitStartTick >= node.Config.StallTicks;
         if (AreAwaitedDurable())
         {
-            for (int i = 0; i < _lanes.Length; i++) { _awaited[i] = _lanes[i].Submitted; }
+            for (int i = 0; i < _lanes.Length; i++) { _awaitedBatchCounts[i] = _lanes[i].Submitted; }
             _waitStartTick = node.Now;
             if (IsStalled && (AreAwaitedDurable() || !isLate)) { SetStalled(isStalled: false); }
         }
@@ -49,14 +49,14 @@ internal sealed class DiskStallDetector(NodeCore node, PlacementRunner? placemen
             _nextTransferTick = node.Now + node.Config.Raft.ElectionTicks;
         }
 
-        if ((IsStalled || _isFull) && node.Now >= _nextTransferTick) { node.RunInControlTurn(TransferLeaderships); }
+        if ((IsStalled || _isFull) && node.Now >= _nextTransferTick) { node.RunWithLoopsPaused(TransferLeaderships); }
     }
 
     private bool AreAwaitedDurable()
     {
         for (int i = 0; i < _lanes.Length; i++)
         {
-            if (_lanes[i].Durable < _awaited[i]) { return false; }
+            if (_lanes[i].Durable < _awaitedBatchCounts[i]) { return false; }
         }
 
         return true;

@@ -21,7 +21,7 @@ public sealed partial class NodeCore : IClockEnvironment
     bool IClockEnvironment.IsReachable(NodeId voter) => IsLive(voter);
 
     void IClockEnvironment.SendPoll(
-        NodeId voter, long monotonic) => PeerFrame.AddClockQuestion(FrameTo(voter), monotonic);
+        NodeId voter, long monotonic) => PeerFrame.AddClockPoll(FrameTo(voter), monotonic);
 
     internal void PublishClock()
     {

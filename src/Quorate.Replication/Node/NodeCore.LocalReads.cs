@@ -30,7 +30,7 @@ public readonly record struct LocalRead(IReadView? View, ServedLevel Served, boo
 public sealed partial class NodeCore
 {
     // The maximum age, in milliseconds, of a ReadIndex round that is used to bound a read's staleness in entries.
-    private const long MaxRoundAge = 1000;
+    private const long MaxRoundAgeMilliseconds = 1000;
 
     /// <summary>
     /// Opens a view of this node's applied state; null if the node cannot serve the shard. Thread-safe.
@@ -105,7 +105,7 @@ public sealed partial class NodeCore
             long age = Math.Max(0, now - last.RequestedAt) + 1; // Both times are truncated to whole milliseconds.
             if (level.Kind == ReadKind.BoundedEntries)
             {
-                if (age <= MaxRoundAge) { staleness = last.Index > view.AppliedIndex ? last.Index - view.AppliedIndex : 0; }
+                if (age <= MaxRoundAgeMilliseconds) { staleness = last.Index > view.AppliedIndex ? last.Index - view.AppliedIndex : 0; }
             }
             else if (last.Index <= view.AppliedIndex)
             {
@@ -116,7 +116,7 @@ public sealed partial class NodeCore
                 staleness = Math.Max(0, now - served.RequestedAt) + 1;
             }
 
-            needsRenewal = !last.IsBeingRenewed && age > (level.Kind == ReadKind.BoundedEntries ? MaxRoundAge : level.MaxStaleness) / 2;
+            needsRenewal = !last.IsBeingRenewed && age > (level.Kind == ReadKind.BoundedEntries ? MaxRoundAgeMilliseconds : level.MaxStaleness) / 2;
             last.IsBeingRenewed |= needsRenewal;
         }
 

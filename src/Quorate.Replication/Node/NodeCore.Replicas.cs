@@ -42,7 +42,7 @@ public sealed partial class NodeCore
     /// <inheritdoc cref="LoopAssignment.Unassign"/>
     internal void UnassignLoop(ShardId shard) => _assignment.Unassign(shard);
 
-    internal Prng SplitRandom(ulong use) => _random.Split(use);
+    internal Prng SplitRandom(ulong streamId) => _random.Split(streamId);
 
     internal void AddReplica(Replica replica)
     {
@@ -67,7 +67,7 @@ public sealed partial class NodeCore
         if (!replica.IsDueForReplacement) { return; }
         Probes.Quarantined.Hit();
         (ShardId shard, ShardLoop loop) = (replica.Shard, replica.Loop);
-        var mark = new RepairMark(replica.LastGeneration, replica.PromisedPosition);
+        var mark = new RepairMark(replica.LastGeneration, replica.VoteFloor);
         mark.Write(Files, replica.Directory, replica.Damage!.Message);
         (ShardDescriptor descriptor, ReplicaId self) = ReplicaStore.ReadDescriptor(Files, shard);
         var retained = new RecoveredShard(shard, replica.RetainedHardState, LogPosition.Zero, [], []);
@@ -76,7 +76,7 @@ public sealed partial class NodeCore
         successor.InheritCounters(replica);
         AddReplica(successor);
         successor.WalLane.OpenBatch.Records.AddHardState(shard, retained.HardState);
-        Report(shard, "replica-set-aside", $"replica={self} promised={replica.PromisedPosition}");
+        Report(shard, "replica-set-aside", $"replica={self} promised={replica.VoteFloor}");
     }
 
     /// <summary>
@@ -110,7 +110,7 @@ public sealed partial class NodeCore
         if (HasReplica(shard) || IsStopping || Config.Machines(shard, machine) is null) { return null; }
         if (shard != ShardId.First && !ControlTurns.AreDataLoopsPaused)
         {
-            RunInControlTurn(() => CreateJoiningReplica(shard, self, machine));
+            RunWithLoopsPaused(() => CreateJoiningReplica(shard, self, machine));
             return null;
         }
 

@@ -80,10 +80,10 @@ public sealed partial class NodeCore
     /// <summary>Proposes a change of a shard's membership, if this node leads the shard.</summary>
     /// <param name="shard">The shard.</param>
     /// <param name="change">The change. This method sets the change's context.</param>
-    /// <param name="places">The nodes of the replicas that the change adds.</param>
+    /// <param name="locations">The nodes of the replicas that the change adds.</param>
     public ProposeOutcome ChangeMembership(
-        ShardId shard, MembershipChange change, ImmutableArray<ReplicaLocation> places) =>
-        Find(shard)?.MemberChanges.Propose(change, places) ?? ProposeOutcome.NotLeader;
+        ShardId shard, MembershipChange change, ImmutableArray<ReplicaLocation> locations) =>
+        Find(shard)?.MemberChanges.Propose(change, locations) ?? ProposeOutcome.NotLeader;
 
     /// <summary>
     /// Advances a shard's clock if this node leads the shard, so that users' tests can let leases expire.

@@ -18,7 +18,7 @@ public sealed partial class NodeCore : IDisposable
     private readonly SplitReconciler _splits;
     private readonly GrowthReconciler _growth;
     private readonly ClusterMove _clusterMove;
-    private readonly DiskStallDetector _stalls;
+    private readonly DiskStallDetector _stallDetector;
     private readonly SiteWatch _sites;
     private ImmutableSortedDictionary<ShardId, Replica> _replicas = ImmutableSortedDictionary<ShardId, Replica>.Empty;
 
@@ -29,7 +29,7 @@ public sealed partial class NodeCore : IDisposable
         Session = session;
         Cache = new(config.BlockCacheBytes);
         var directories = new PeerDirectories(files);
-        View = new(LostMembersFile.Read(files), directories.Known);
+        View = new(LostMembersFile.Read(files), directories.DirectoryIds);
         Loops =
         [
             .. Enumerable.Range(0, config.Loops)
@@ -45,7 +45,7 @@ public sealed partial class NodeCore : IDisposable
         _clusterMove = new(this, Reconciler);
         _growth = new(this);
         Runner = config.Placement is { } placement ? new(this, placement) : null;
-        _stalls = new(this, Runner);
+        _stallDetector = new(this, Runner);
         _sites = new(this, Runner);
         Recovery = new(this);
         Standby = new(this);
@@ -117,7 +117,7 @@ public sealed partial class NodeCore : IDisposable
     public bool HasRefusedForSpace { get; internal set; }
 
     /// <summary>True while an fsync of the log exceeds <see cref="NodeConfig.StallTicks"/>. Thread-safe.</summary>
-    public bool DiskStalled => _stalls.IsStalled;
+    public bool DiskStalled => _stallDetector.IsStalled;
 
     /// <summary>
     /// The names of the keyspaces that have reached their quota, so this node refuses their writes. Thread-safe.
@@ -153,7 +153,7 @@ public sealed partial class NodeCore : IDisposable
     public long UnflushedBytes => Loops.Sum(static loop => loop.WriteMemory.UnflushedBytes);
 
     /// <summary>The number of control turns so far, and the microseconds that their work took. Thread-safe.</summary>
-    public (long Count, long Microseconds) ControlCost => (ControlTurns.Count, ControlTurns.Microseconds);
+    public (long Count, long Microseconds) ControlCost => (ControlTurns.Count, ControlTurns.TotalMicroseconds);
 
     internal MemberView View { get; private set; }
 
@@ -242,7 +242,7 @@ public sealed partial class NodeCore : IDisposable
     }
 
     /// <inheritdoc cref="ControlTurns.Request"/>
-    public void RunInControlTurn(Action work) => ControlTurns.Request(work);
+    public void RunWithLoopsPaused(Action work) => ControlTurns.Request(work);
 
     /// <summary>Calls <see cref="ShardLoop.Disconnected"/> on every loop.</summary>
     public void Disconnected(NodeId peer)
@@ -339,7 +339,7 @@ public sealed partial class NodeCore : IDisposable
         _splits.Tick();
         _growth.Tick();
         _clusterMove.Tick();
-        _stalls.Tick();
+        _stallDetector.Tick();
         _sites.Tick();
         Standby.Tick();
         TakeoverWait.Tick();
@@ -351,8 +351,8 @@ public sealed partial class NodeCore : IDisposable
     /// <summary>Lets the controllers act on what has changed, at the start of a flush of the system loop.</summary>
     internal void RunControllers()
     {
-        if (Reconciler.HasPendingChanges) { RunInControlTurn(Reconciler.Reconcile); }
-        if (_placementReconciler.HasPendingWork) { RunInControlTurn(_placementReconciler.Reconcile); }
+        if (Reconciler.HasPendingChanges) { RunWithLoopsPaused(Reconciler.Reconcile); }
+        if (_placementReconciler.HasPendingWork) { RunWithLoopsPaused(_placementReconciler.Reconcile); }
         ControlTurns.Advance();
         foreach ((ShardId shard, string damage) in _damageAtOpening)
         {

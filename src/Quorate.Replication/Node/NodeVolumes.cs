@@ -98,7 +98,7 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
         RequestOutcome choice = VolumePlacer.Choose(
             BuildPlacementReport(table, isConnected), keyspace, node.Keyspaces.Next,
             isCoded ? keyspace.Erasure : default,
-            out ImmutableArray<NodeId> places);
+            out ImmutableArray<NodeId> nodes);
         if (choice != RequestOutcome.Done)
         {
             completed(choice);
@@ -108,7 +108,7 @@ internal sealed class NodeVolumes(NodeCore node, PlacementRunner? placement) : I
         mapReplica.Propose(new HostRequest(OnCompleted)
         {
             Shard = mapReplica.Shard,
-            Command = HostCommand.AddVolume(new(keyspace.Shard, keyspace.Volumes.Length, isCoded, places)),
+            Command = HostCommand.AddVolume(new(keyspace.Shard, keyspace.Volumes.Length, isCoded, nodes)),
         });
 
         // The command has no effect if the members have changed, or if the cluster has reached the maximum number of

@@ -10,7 +10,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
 {
-    private long _reportedTick;
+    private long _lastMismatchReportTick;
     private bool _mayHaveUnknownVoters;
 
     private PeerLiveness Liveness => node.SystemLoop.Liveness;
@@ -82,7 +82,7 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
     /// </summary>
     public void GreetUnknownVoters()
     {
-        if (_mayHaveUnknownVoters) { node.RunInControlTurn(SendGreetings); }
+        if (_mayHaveUnknownVoters) { node.RunWithLoopsPaused(SendGreetings); }
     }
 
     /// <summary>
@@ -136,7 +136,7 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
 
             case PeerItem.Disowned:
                 if (!PeerFrame.TryReadDirectoryMismatch(body, out ulong rejectedDirectory)) { return false; }
-                if (rejectedDirectory != node.DirectoryId || !IsReportDue()) { return true; }
+                if (rejectedDirectory != node.DirectoryId || !TryBeginMismatchReport()) { return true; }
                 node.Report(default, NodeEvent.DirectoryMismatch,
                     $"by={from} directory={rejectedDirectory:x16} reason=\"the peer knows "
                     + "this member by a different data directory, so its votes and log are lost\"");
@@ -148,7 +148,7 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
                 return true;
 
             case PeerItem.ClockQuestion:
-                if (!PeerFrame.TryReadClockQuestion(body, out long askedAt)) { return false; }
+                if (!PeerFrame.TryReadClockPoll(body, out long askedAt)) { return false; }
                 if (node.Clock.AnswerTo(askedAt) is { } reply) { PeerFrame.AddClockAnswer(node.FrameTo(from), reply); }
                 return true;
 
@@ -165,8 +165,8 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
 
     private void PublishPeers()
     {
-        if (node.View.LivePeers == Liveness.LivePeers && node.View.Directories == directories.Known) { return; }
-        node.Publish(node.View with { LivePeers = Liveness.LivePeers, Directories = directories.Known });
+        if (node.View.LivePeers == Liveness.LivePeers && node.View.Directories == directories.DirectoryIds) { return; }
+        node.Publish(node.View with { LivePeers = Liveness.LivePeers, Directories = directories.DirectoryIds });
         node.PublishClock(); // The clock waits for the answers of the live voters.
     }
 
@@ -176,7 +176,7 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
         foreach (Replica replica in node.Replicas.Where(static replica => replica.IsVoter))
         {
             unknownVoters.UnionWith(
-                replica.Members.NodesOfVoters.Where(voter => !directories.Known.ContainsKey(voter)));
+                replica.Members.NodesOfVoters.Where(voter => !directories.DirectoryIds.ContainsKey(voter)));
         }
 
         unknownVoters.Remove(node.Config.Node);
@@ -189,17 +189,21 @@ internal sealed class PeerProtocol(NodeCore node, PeerDirectories directories)
     private void RejectChangedDirectory(NodeId from, ulong directory)
     {
         Probes.DirectoryMismatch.Hit();
-        if (!IsReportDue()) { return; }
+        if (!TryBeginMismatchReport()) { return; }
         PeerFrame.AddDirectoryMismatch(node.FrameTo(from), directory);
         node.Report(
             default, "peer-disowned",
             $"node={from} directory={directory:x16} reason=\"the peer restarted without its data directory\"");
     }
 
-    private bool IsReportDue()
+    private bool TryBeginMismatchReport()
     {
-        if (_reportedTick != 0 && node.Now - _reportedTick < 10L * node.Config.Raft.ElectionTicks) { return false; }
-        _reportedTick = node.Now;
+        if (_lastMismatchReportTick != 0 && node.Now - _lastMismatchReportTick < 10L * node.Config.Raft.ElectionTicks)
+        {
+            return false;
+        }
+
+        _lastMismatchReportTick = node.Now;
         return true;
     }
 }

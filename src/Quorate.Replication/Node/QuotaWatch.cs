@@ -10,7 +10,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class QuotaWatch(NodeCore node)
 {
-    private const int PeriodMilliseconds = 1000;
+    private const int MeasurementIntervalMilliseconds = 1000;
     private const int MinReclaimPauseMilliseconds = 2000;
     private const int ReclaimBytesPerMillisecond = 8 * 1024; // Bounds the average cost of rewriting a full keyspace.
 
@@ -46,7 +46,7 @@ internal sealed class QuotaWatch(NodeCore node)
     /// <summary>Measures the keyspaces that have a quota, once a second.</summary>
     public void Tick()
     {
-        if (node.Now % Math.Max(1, PeriodMilliseconds / node.Config.TickMilliseconds) != 0) { return; }
+        if (node.Now % Math.Max(1, MeasurementIntervalMilliseconds / node.Config.TickMilliseconds) != 0) { return; }
         if (_lastKeyspaces != node.Keyspaces)
         {
             _lastKeyspaces = node.Keyspaces;
@@ -59,7 +59,7 @@ internal sealed class QuotaWatch(NodeCore node)
             }
         }
 
-        if (_keyspacesWithQuota.Length > 0 || !OverQuota.IsEmpty) { node.RunInControlTurn(MeasureAll); }
+        if (_keyspacesWithQuota.Length > 0 || !OverQuota.IsEmpty) { node.RunWithLoopsPaused(MeasureAll); }
     }
 
     private void MeasureAll()

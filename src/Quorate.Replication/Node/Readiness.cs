@@ -33,7 +33,7 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
     private readonly List<ReadinessWarning> _warnings = [];
     private TimeSpan _catchUpPause = TimeSpan.FromMilliseconds(50);
     private TimeSpan _caughtUpAt;
-    private int _pollsBefore;
+    private int _pollsBeforeLevelsStep;
 
     /// <summary>The current step, for which the caller must gather the next facts.</summary>
     public ReadinessStep Step { get; private set; }
@@ -74,7 +74,7 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
 
         if (Step == ReadinessStep.CatchUp) { _caughtUpAt = facts.Now; }
         Step = NextStep(facts, isDone);
-        if (Step == ReadinessStep.Levels) { _pollsBefore = facts.LevelPolls; }
+        if (Step == ReadinessStep.Levels) { _pollsBeforeLevelsStep = facts.LevelPolls; }
         return Verdict(TimeSpan.Zero);
     }
 
@@ -103,7 +103,7 @@ public sealed class Readiness(bool isJoining, ImmutableArray<ConfiguredKeyspace>
         // The first poll may have begun before the members' addresses were recorded, so only a later poll shows that a
         // member is down.
         ReadinessStep.Levels =>
-            facts.IsAnyPeerDown || (facts.LevelPolls > _pollsBefore + 1 && facts.MemberLevels.Contains(null)),
+            facts.IsAnyPeerDown || (facts.LevelPolls > _pollsBeforeLevelsStep + 1 && facts.MemberLevels.Contains(null)),
         ReadinessStep.Shard => LacksQuorum(facts),
         _ => false,
     };

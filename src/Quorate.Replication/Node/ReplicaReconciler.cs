@@ -127,10 +127,10 @@ internal sealed class ReplicaReconciler(NodeCore node)
     public void Tick()
     {
         bool hasWork = _toCreate.Count + _toDelete.Count > 0;
-        if (hasWork && node.Now % node.Config.Raft.HeartbeatTicks == 0) { node.RunInControlTurn(StartPendingJobs); }
+        if (hasWork && node.Now % node.Config.Raft.HeartbeatTicks == 0) { node.RunWithLoopsPaused(StartPendingJobs); }
     }
 
-    private void RequestCreation(ShardId shard, ReplicaId self) => node.RunInControlTurn(() =>
+    private void RequestCreation(ShardId shard, ReplicaId self) => node.RunWithLoopsPaused(() =>
     {
         ScheduleCreation(shard, self);
         StartPendingJobs();
@@ -264,7 +264,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
         }
 
         ShardLoop loop = node.AssignLoop(shard);
-        UsedNumbers used = loop.UsedNumbersOf(shard);
+        UsedReplicaIds used = loop.UsedNumbersOf(shard);
         Replica? created = null;
         RunFileJob(
             descriptor.Shard,
@@ -404,7 +404,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
     {
         _inProgress.Add(shard);
         string name = $"{shard} {operation}";
-        node.SystemLoop.Run(new FileJob(name, run, failure => node.RunInControlTurn(() =>
+        node.SystemLoop.Run(new FileJob(name, run, failure => node.RunWithLoopsPaused(() =>
         {
             _inProgress.Remove(shard);
             if (failure is not null && !FileJob.IsTransient(failure)) { throw failure; }

@@ -17,7 +17,7 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
     // data that is still readable in the damaged site.
     private const int GraceElectionTimeouts = 10;
 
-    private readonly SortedDictionary<ShardId, long> _replaceAt = [];
+    private readonly SortedDictionary<ShardId, long> _replacementTicks = [];
     private readonly SortedSet<ShardId> _pendingChanges = [];
     private KeyspaceList _lastKeyspaces = KeyspaceList.Empty;
     private Keyspace[] _keyspacesWithSites = [];
@@ -33,9 +33,9 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
         {
             _lastKeyspaces = node.Keyspaces;
             _keyspacesWithSites = [.. _lastKeyspaces.All.Where(static keyspace => keyspace.HasSites)];
-            foreach (ShardId deleted in _replaceAt.Keys.Where(_lastKeyspaces.IsDeleted).ToArray())
+            foreach (ShardId deleted in _replacementTicks.Keys.Where(_lastKeyspaces.IsDeleted).ToArray())
             {
-                _replaceAt.Remove(deleted);
+                _replacementTicks.Remove(deleted);
             }
         }
 
@@ -43,7 +43,7 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
         // only once per election timeout.
         bool isDue = hasChanged || node.ControlTurns.AreDataLoopsPaused
             || node.Now % node.Config.Raft.ElectionTicks < node.Config.Raft.HeartbeatTicks;
-        if (_keyspacesWithSites.Length > 0 && isDue) { node.RunInControlTurn(CheckAll); }
+        if (_keyspacesWithSites.Length > 0 && isDue) { node.RunWithLoopsPaused(CheckAll); }
     }
 
     private void CheckAll()
@@ -89,18 +89,19 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
             ProposeChange(new(site.Shard, IsCaughtUp: true));
         }
 
-        if (!IsBeyondRepair(replica) || !HasLiveFilledSite(keyspace, site))
+        if (!IsBeyondRepair(replica) || !HasReachableCaughtUpSite(keyspace, site))
         {
-            _replaceAt.Remove(site.Shard);
+            _replacementTicks.Remove(site.Shard);
         }
-        else if (_replaceAt.TryAdd(site.Shard, node.Now + (GraceElectionTimeouts * node.Config.Raft.ElectionTicks)))
+        else if (_replacementTicks.TryAdd(
+            site.Shard, node.Now + (GraceElectionTimeouts * node.Config.Raft.ElectionTicks)))
         {
             node.ReportAlarming(
                 site.Shard, "site-damaged",
                 $"keyspace={keyspace.Name} next=\"the site is replaced by a new one, which the other sites fill; "
                 + "writes that it has not sent by then are lost\"");
         }
-        else if (node.Now >= _replaceAt[site.Shard]) { ProposeChange(new(site.Shard, IsCaughtUp: false)); }
+        else if (node.Now >= _replacementTicks[site.Shard]) { ProposeChange(new(site.Shard, IsCaughtUp: false)); }
     }
 
     // True if the replica is damaged and is its site's only voter. A replica that could not be opened has lost its
@@ -118,7 +119,7 @@ internal sealed class SiteWatch(NodeCore node, PlacementRunner? placement)
                 .SequenceEqual([replica.Id]);
     }
 
-    private bool HasLiveFilledSite(Keyspace keyspace, KeyspaceSite damaged) => placement is not null
+    private bool HasReachableCaughtUpSite(Keyspace keyspace, KeyspaceSite damaged) => placement is not null
         && keyspace.Sites.Any(other => other != damaged && !other.IsCatchingUp
             && node.Map.NodesHosting(other.Shard).Where(IsMember).Any(placement.HasRecentContact));
 

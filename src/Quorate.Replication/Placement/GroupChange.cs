@@ -9,8 +9,8 @@ namespace Quorate.Replication;
 /// stateless, so a new leader can continue where the previous leader stopped.
 /// </summary>
 /// <param name="Steps">The steps, which form one change.</param>
-/// <param name="Places">The nodes of the new replicas.</param>
-internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaId Replica)> Steps, ImmutableArray<ReplicaLocation> Places)
+/// <param name="Locations">The nodes of the new replicas.</param>
+internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaId Replica)> Steps, ImmutableArray<ReplicaLocation> Locations)
 {
     /// <summary>
     /// Computes the next change. New replicas join as learners. One joint change then promotes the learners that are in
@@ -37,7 +37,7 @@ internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaI
         Func<ReplicaId, bool> isLost,
         bool isStable, Func<ReplicaId, bool>? canRemove = null)
     {
-        ImmutableArray<ReplicaId> voters = IdsOf(desired, static part => part == ReplicaRole.Voter);
+        ImmutableArray<ReplicaId> voters = IdsOf(desired, static role => role == ReplicaRole.Voter);
         if (current.IsJoint || voters.IsEmpty) { return null; }
         Placement[] missing = [.. desired.Where(placement => placement.Role != ReplicaRole.None && !current.Contains(placement.Replica))];
         if (missing.Length > 0)
@@ -64,7 +64,7 @@ internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaI
             }
         }
 
-        ImmutableArray<ReplicaId> members = IdsOf(desired, static part => part != ReplicaRole.None);
+        ImmutableArray<ReplicaId> members = IdsOf(desired, static role => role != ReplicaRole.None);
         ReplicaId[] removed =
             [.. current.Learners.Where(id => !members.Contains(id) && canRemove?.Invoke(id) != false)];
         return removed.Length == 0 || !isStable ? null : new([.. removed.Select(static id => (MembershipStep.Remove, id))], []);

@@ -26,7 +26,7 @@ internal sealed class LeaderBalancer
         _report = report;
         NodeFacts[] voters = [.. report.Nodes.Where(static member => member.IsVoter)];
         long median =
-            voters.Select(static one => one.Traits.Weight).Order().ElementAtOrDefault((voters.Length - 1) / 2);
+            voters.Select(static member => member.Traits.Weight).Order().ElementAtOrDefault((voters.Length - 1) / 2);
         foreach (NodeFacts member in voters)
         {
             Int128 weight = (((Int128)member.Traits.Weight * FullWeight) + (median / 2)) / median;
@@ -100,7 +100,7 @@ internal sealed class LeaderBalancer
 
     private bool CanTakeOver(NodeId member, ShardId shard) =>
         _replicas.TryGetValue((member, shard), out ReplicaLoad replica)
-            && replica is { IsLeader: false, IsUnready: false }
+            && replica is { IsLeader: false, IsUnreadyToLead: false }
         && replica.UnreachablePeers <= _replicas[(_leaders[shard], shard)].UnreachablePeers
         && _members[member].Facts is { Mode: MemberMode.Full, Traits.Standby: StandbyRole.None, Load: { } load }
         && load.Pressure <= _report.Limits.MaxPressure;

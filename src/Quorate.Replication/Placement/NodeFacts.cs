@@ -31,7 +31,7 @@ public readonly record struct ReplicaLoad(ShardId Shard, long Bytes, bool IsLead
     /// True if the replica should not become the leader, because the replica lags or is damaged, or its member has just
     /// started.
     /// </summary>
-    public bool IsUnready { get; init; }
+    public bool IsUnreadyToLead { get; init; }
 
     /// <summary>The number of the shard's members that this node cannot reach, capped at 7.</summary>
     public int UnreachablePeers { get; init => field = Math.Min(value, MaxUnreachable); }
@@ -41,13 +41,13 @@ public readonly record struct ReplicaLoad(ShardId Shard, long Bytes, bool IsLead
 
     // From the lowest bit: leader, pinned, unready, unreachable peers (3 bits), recent rate in 4 KiB/s. Earlier
     // releases know only the values 0 and 1.
-    internal ulong PackedState => (IsLeader ? 1UL : 0) | (IsPinned ? 2UL : 0) | (IsUnready ? 4UL : 0)
+    internal ulong PackedState => (IsLeader ? 1UL : 0) | (IsPinned ? 2UL : 0) | (IsUnreadyToLead ? 4UL : 0)
         | ((ulong)(uint)UnreachablePeers << 3) | ((ulong)(RecentRate / RateUnit) << 6);
 
     internal static ReplicaLoad Of(ShardId shard, long bytes, ulong state) => new(shard, bytes, (state & 1) != 0)
     {
         IsPinned = (state & 2) != 0,
-        IsUnready = (state & 4) != 0,
+        IsUnreadyToLead = (state & 4) != 0,
         UnreachablePeers = (int)((state >> 3) & MaxUnreachable),
         RecentRate = Math.Min((long)(state >> 6), WriteRates.MaxRate / RateUnit) * RateUnit,
     };
@@ -144,8 +144,8 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
     internal static NodeLoad? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
-        (ulong total, ulong free, int pressure) = (reader.VarUInt(), reader.VarUInt(), reader.Count(int.MaxValue));
-        var shards = new ReplicaLoad[reader.Count(reader.Remaining / MinShardBytes)];
+        (ulong total, ulong free, int pressure) = (reader.VarUInt(), reader.VarUInt(), reader.ReadCount(int.MaxValue));
+        var shards = new ReplicaLoad[reader.ReadCount(reader.Remaining / MinShardBytes)];
         for (int i = 0; i < shards.Length; i++)
         {
             shards[i] = ReplicaLoad.Of(new(reader.VarUInt()), (long)reader.VarUInt(), reader.VarUInt());
@@ -155,7 +155,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         if (reader.Remaining > 0)
         {
             for (int i = 0; i < shards.Length; i++) { shards[i] = shards[i] with { WriteRate = (long)reader.VarUInt() }; }
-            sent = new SnapshotSendStatus[reader.Count(reader.Remaining / MinSnapshotBytes)];
+            sent = new SnapshotSendStatus[reader.ReadCount(reader.Remaining / MinSnapshotBytes)];
             for (int i = 0; i < sent.Length; i++) { sent[i] = new(new(reader.VarUInt()), new(reader.U64()), (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt()); }
         }
 
@@ -163,7 +163,7 @@ public sealed record NodeLoad(long TotalBytes, long FreeBytes, int Pressure, Imm
         ImmutableArray<SplitProposal> splits = [];
         if (reader.Remaining > 0)
         {
-            var read = new SplitProposal[reader.Count(reader.Remaining / SplitProposal.MinEncodedBytes)];
+            var read = new SplitProposal[reader.ReadCount(reader.Remaining / SplitProposal.MinEncodedBytes)];
             for (int i = 0; i < read.Length; i++) { read[i] = SplitProposal.Read(ref reader); }
             if (reader.Remaining > 0 ? !TryReadDeadBytes(ref reader, shards) : read.Length == 0) { return null; }
             splits = [.. read];
@@ -298,7 +298,7 @@ public sealed record PlacementLimits
     /// Each replica's size is increased by the bytes that the replica writes in this number of seconds, so that a small
     /// but busy replica counts as much as a large replica. Default: 600.
     /// </summary>
-    public long SecondsOfWrites { get; init; } = 600;
+    public long WriteRateWeightSeconds { get; init; } = 600;
 
     /// <summary>
     /// True to balance the leaders of all shards. False selects the rule of release 4, which balances only the leaders

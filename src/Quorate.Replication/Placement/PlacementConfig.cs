@@ -32,13 +32,13 @@ public sealed record PlacementConfig
     /// The milliseconds for which a member may be unreachable before its replicas are rebuilt elsewhere; 0 disables the
     /// rebuilding. Default: ten minutes, which covers most restarts and repairs.
     /// </summary>
-    public long ReplaceAfter { get; init; } = 600_000;
+    public long ReplaceAfterMilliseconds { get; init; } = 600_000;
 
     /// <summary>
     /// The milliseconds for which a member may be unreachable before its vote in the cluster group moves. Default: 30
     /// seconds, because moving a vote copies no data.
     /// </summary>
-    public long MoveVoteAfter { get; init; } = 30_000;
+    public long MoveVoteAfterMilliseconds { get; init; } = 30_000;
 
     /// <summary>
     /// The rate at which this node sends replicas to other members. Default: 32 MiB per second, a fraction of the

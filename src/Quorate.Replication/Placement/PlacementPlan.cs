@@ -19,7 +19,7 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     internal const int RefusalPressure = 1000;
 
     // Balancing considers at most this many members above their share of the load, and at most this many below it.
-    private const int MaxPairs = 16;
+    private const int MaxBalanceCandidates = 16;
 
     /// <summary>Makes a plan.</summary>
     /// <param name="table">The placement map.</param>
@@ -79,8 +79,13 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
             NodeId[] hosts = PlanDraft.HostsOf(shard);
             if (shard.ReplicationFactor == 0)
             {
-                NodeId lacking = fullMembers.FirstOrDefault(node => draft.CanReceive(node, shard), NodeId.None);
-                if (lacking != NodeId.None) { draft.TryAdd(PlacementReason.Repair, shard, lacking, NodeId.None); }
+                NodeId receiverWithoutReplica =
+                    fullMembers.FirstOrDefault(node => draft.CanReceive(node, shard), NodeId.None);
+                if (receiverWithoutReplica != NodeId.None)
+                {
+                    draft.TryAdd(PlacementReason.Repair, shard, receiverWithoutReplica, NodeId.None);
+                }
+
                 continue;
             }
 
@@ -269,8 +274,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
     private static bool TryBalance(PlanDraft draft, ShardPlacements[] movable, PlacementLimits limits)
     {
         SortedDictionary<NodeId, (long Above, long Share)> shares = draft.Shares(movable[0].Label);
-        NodeId[] sources = [.. shares.Where(static node => node.Value.Above > 0).OrderByDescending(static node => node.Value.Above).Take(MaxPairs).Select(static node => node.Key)];
-        NodeId[] targets = [.. shares.Where(static node => node.Value.Above < 0).OrderBy(static node => node.Value.Above).Take(MaxPairs).Select(static node => node.Key)];
+        NodeId[] sources = [.. shares.Where(static node => node.Value.Above > 0).OrderByDescending(static node => node.Value.Above).Take(MaxBalanceCandidates).Select(static node => node.Key)];
+        NodeId[] targets = [.. shares.Where(static node => node.Value.Above < 0).OrderBy(static node => node.Value.Above).Take(MaxBalanceCandidates).Select(static node => node.Key)];
         foreach (NodeId from in sources)
         {
             foreach (NodeId to in targets)

@@ -51,11 +51,11 @@ internal sealed class PlacementReconciler(NodeCore node)
 
         bool isPartitioned = node.Now - _lastContactTick > _timeoutTicks;
         if (isPartitioned) { (_lastContactTick, _timeoutTicks) = (node.Now, 4 * _timeoutTicks); }
-        if (mapReplica.IsTombstoned) { node.RunInControlTurn(LeaveAllGroups); }
-        else if (isPartitioned) { node.RunInControlTurn(TransferAllLeaderships); }
+        if (mapReplica.IsTombstoned) { node.RunWithLoopsPaused(LeaveAllGroups); }
+        else if (isPartitioned) { node.RunWithLoopsPaused(TransferAllLeaderships); }
         else if (!_isReadingMap && (_dirty.Count > 0 || !ReferenceEquals(node.Map, _lastMap)))
         {
-            node.RunInControlTurn(Compare);
+            node.RunWithLoopsPaused(Compare);
         }
     }
 
@@ -250,7 +250,7 @@ internal sealed class PlacementReconciler(NodeCore node)
         }
 
         GroupChange? change = NextChange(replica);
-        ImmutableArray<(MembershipStep, ReplicaId)> steps = [.. (change?.Steps ?? []).Where(step => step.Step == MembershipStep.AddVoter || !change!.Places.IsEmpty)];
+        ImmutableArray<(MembershipStep, ReplicaId)> steps = [.. (change?.Steps ?? []).Where(step => step.Step == MembershipStep.AddVoter || !change!.Locations.IsEmpty)];
         if (steps.Length > 0) { Propose(replica, change! with { Steps = steps }); }
         // Another voter may have a newer map.
         else if (!IsSuccessorCatchingUp(replica)) { TransferToNext(replica, replica.Membership.Voters); }
@@ -281,7 +281,7 @@ internal sealed class PlacementReconciler(NodeCore node)
     {
         if (change.Steps.Length > 0)
         {
-            replica.MemberChanges.Propose(new(change.Steps, JointTransition.Auto, default), change.Places);
+            replica.MemberChanges.Propose(new(change.Steps, JointTransition.Auto, default), change.Locations);
         }
     }
 

@@ -143,7 +143,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     }
 
     /// <summary>Counts the available and the lost sites of a keyspace that has sites.</summary>
-    public SiteCensus CensusOf(Keyspace keyspace) =>
+    public SiteHealth SiteHealthOf(Keyspace keyspace) =>
         new(keyspace, Table, Nodes.ToDictionary(static member => member.Node, static member => member.IsReachable));
 
     /// <summary>
@@ -215,7 +215,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
 
     // The members that a group is assumed to have until its leader first reports them to the map.
     private ImmutableArray<Placement> AssumedMembers(ShardPlacements shard) =>
-        shard.UnreportedVoters(Keyspaces) is { IsEmpty: false } voters
+        shard.InitialVotersIfUnreported(Keyspaces) is { IsEmpty: false } voters
             ? [.. voters, .. shard.Desired.Where(static replica => replica.Role == ReplicaRole.Learner)]
             : [.. shard.Desired.Where(static replica => replica.Role != ReplicaRole.None)];
 
@@ -230,7 +230,7 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
         return group with
         {
             IsUnderReplicated = group.IsUnderReplicated || site.IsCatchingUp || needsMove,
-            IsKeyspaceAvailable = CensusOf(keyspace).IsAvailable,
+            IsKeyspaceAvailable = SiteHealthOf(keyspace).IsAvailable,
         };
     }
 

@@ -32,10 +32,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     private long _leadingSince;
 
     // The tick by which the load reports show the outcome of the last leadership transfers.
-    private long _nextTransfers;
+    private long _nextTransferTick;
 
     // The number of proposed moves and splits that have not completed.
-    private int _inFlight;
+    private int _pendingProposals;
     private bool _isReportingTraits;
     private bool _isReportingEncryption;
     private bool _isOutage;
@@ -70,7 +70,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         if (node.Now % node.Config.Raft.HeartbeatTicks == 0) { RecordContacts(); }
         if (_reportedTick == 0 || node.Now - _reportedTick >= config.LoadReportTicks)
         {
-            node.RunInControlTurn(ReportLoad);
+            node.RunWithLoopsPaused(ReportLoad);
         }
 
         if (config.Encrypts && !table.Encryption.Includes(node.Config.Node)) { ReportEncryption(); }
@@ -89,7 +89,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         ShedLeaderships(table);
         if (!isLeading) { return; }
         if (RegionSwitch.TryPropose(mapReplica!, table)) { return; }
-        RebalanceVotes(mapReplica!, table, with: NodeId.None, without: NodeId.None);
+        RebalanceVotes(mapReplica!, table, requiredVoter: NodeId.None, excludedMember: NodeId.None);
         if (!IsPlanning) { return; }
         Plan(table, mapReplica!);
         BeginNextSplit(table);
@@ -98,10 +98,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     /// <summary>Moves the votes of the cluster group to the members that <see cref="ClusterVotes"/> chooses.</summary>
     /// <param name="mapReplica">This node's replica, which leads the cluster group.</param>
     /// <param name="table">The map.</param>
-    /// <param name="with">A member that must get a vote because it will become the leader, or none.</param>
-    /// <param name="without">A member that is about to be removed, or none.</param>
+    /// <param name="requiredVoter">A member that must get a vote because it will become the leader, or none.</param>
+    /// <param name="excludedMember">A member that is about to be removed, or none.</param>
     /// <returns>True if a membership change was proposed.</returns>
-    public bool RebalanceVotes(Replica mapReplica, PlacementTable table, NodeId with, NodeId without)
+    public bool RebalanceVotes(Replica mapReplica, PlacementTable table, NodeId requiredVoter, NodeId excludedMember)
     {
         if (mapReplica.Members.Placements.Length <= ClusterVotes.MaxVoters && mapReplica.Members.Standbys.IsEmpty) { return false; }
         if (node.Level < ClusterVotes.Level || !mapReplica.CanChangeMembers) { return false; }
@@ -118,7 +118,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         ImmutableArray<Placement> leaders =
         [
             .. mapReplica.Members.Placements.Where(
-                member => member.Node == with || (member.Node == node.Config.Node && IsEligible(member))),
+                member => member.Node == requiredVoter || (member.Node == node.Config.Node && IsEligible(member))),
         ];
         ImmutableArray<Placement> desired =
             ClusterVotes.DesiredRoles(
@@ -142,8 +142,9 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
         // A member without traits in the map has never run.
         bool IsEligible(Placement member) =>
-            member.Node != without && table.Traits.ContainsKey(member.Node) && known.TryGetValue(member.Node, out NodeFacts? reported) && reported is { IsLost: false, Mode: MemberMode.Full } &&
-            (mapReplica.Membership.IsVoter(member.Replica) ? reported.UnreachableMilliseconds < config.MoveVoteAfter
+            member.Node != excludedMember && table.Traits.ContainsKey(member.Node) && known.TryGetValue(member.Node, out NodeFacts? reported) && reported is { IsLost: false, Mode: MemberMode.Full } &&
+            (mapReplica.Membership.IsVoter(member.Replica)
+                ? reported.UnreachableMilliseconds < config.MoveVoteAfterMilliseconds
             : reported is { IsReachable: true, Load: null or { Pressure: < PlacementPlan.RefusalPressure } }
                 && mapReplica.Peers.IsCaughtUp(member.Replica));
     }
@@ -173,7 +174,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     /// </summary>
     public void ReportLoadNow()
     {
-        if (_reportedTick != 0 && !node.IsStopping) { node.RunInControlTurn(ReportLoad); }
+        if (_reportedTick != 0 && !node.IsStopping) { node.RunWithLoopsPaused(ReportLoad); }
     }
 
     /// <summary>True if a member's last load report says that the member refuses writes.</summary>
@@ -212,7 +213,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
                     IsVoter = member.Role == ReplicaRole.Voter,
                     UnreachableMilliseconds = silence,
                     // A leaving member that is unreachable cannot hand over its replicas, so it counts as lost at once.
-                    IsLost = mode == MemberMode.Leaving ? silence > 0 : config.ReplaceAfter > 0 && mode != MemberMode.Maintenance && silence >= config.ReplaceAfter,
+                    IsLost = mode == MemberMode.Leaving ? silence > 0 : config.ReplaceAfterMilliseconds > 0 && mode != MemberMode.Maintenance && silence >= config.ReplaceAfterMilliseconds,
                     Load = _loads.GetValueOrDefault(member.Node),
                     StandbyReplicas = _standbyReports.GetValueOrDefault(member.Node) ?? [],
                 };
@@ -266,7 +267,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             DeadBytes = node.Level >= FeatureLevel.DeadByteReports ? status.DeadBytes : 0,
             Volume = replica.Volume?.Size,
             IsPinned = BalancesLeaders && replica.LeadershipTransfers.IsPinned,
-            IsUnready = BalancesLeaders && !IsReadyToLead(replica, status),
+            IsUnreadyToLead = BalancesLeaders && !IsReadyToLead(replica, status),
             UnreachablePeers = BalancesLeaders ? status.Members.Count(member => !HasRecentContact(member.Node)) : 0,
             RecentRate = BalancesLeaders ? _writeRates.RecentRateOf(replica.Shard) : 0,
         };
@@ -317,7 +318,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         ImmutableArray<NodeFacts> facts = Facts(table);
         if (facts.All(member => member.Node != node.Config.Node || member.Mode == MemberMode.Full)) { return; }
         HashSet<NodeId> eligible = [.. facts.Where(static member => member is { IsReachable: true, Mode: MemberMode.Full }).Select(static member => member.Node)];
-        node.RunInControlTurn(() =>
+        node.RunWithLoopsPaused(() =>
         {
             foreach (Replica replica in node.Replicas)
             {
@@ -328,10 +329,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
     private void Plan(PlacementTable table, Replica mapReplica)
     {
-        Invariant.Holds(_inFlight >= 0, $"{-_inFlight} steps were completed twice");
+        Invariant.Holds(_pendingProposals >= 0, $"{-_pendingProposals} steps were completed twice");
         ImmutableArray<NodeFacts> facts = Facts(table);
         ulong inputHash = HashInputs(facts);
-        if (_inFlight > 0 || _emptyPlanInputs == (table, inputHash) || facts.Any(static member => member is { IsReachable: true, Load: null })) { return; }
+        if (_pendingProposals > 0 || _emptyPlanInputs == (table, inputHash) || facts.Any(static member => member is { IsReachable: true, Load: null })) { return; }
         foreach (ShardId expired in _cooldownUntil.Where(shard => shard.Value <= node.TicksWithSkips).Select(static shard => shard.Key).ToArray()) { _cooldownUntil.Remove(expired); }
         PlacementPlan plan = PlacementPlan.Make(table, facts, Limits, CoolingDown, node.Keyspaces);
         if (plan.IsOutage && !_isOutage)
@@ -345,11 +346,11 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         foreach (PlacementStep step in plan.Steps) { ProposeMove(mapReplica, step); }
         ImmutableArray<PlacementStep> standby = new StandbyPlan(table, facts, node.Keyspaces).Make(config.Limits);
         foreach (PlacementStep step in standby) { ProposeMove(mapReplica, step, isStandby: true); }
-        foreach (LeaderStep step in node.Now >= _nextTransfers ? plan.Leaders : [])
+        foreach (LeaderStep step in node.Now >= _nextTransferTick ? plan.Leaders : [])
         {
             if (BalancesLeaders)
             {
-                _nextTransfers = node.Now + config.LoadReportTicks + node.Config.Raft.ElectionTicks;
+                _nextTransferTick = node.Now + config.LoadReportTicks + node.Config.Raft.ElectionTicks;
             }
 
             _cooldownUntil[step.Shard] =
@@ -366,7 +367,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     // splits of other shards.
     private void BeginNextSplit(PlacementTable table)
     {
-        if (_inFlight > 0 || _loads.Values.All(static load => load.Splits.IsEmpty)) { return; }
+        if (_pendingProposals > 0 || _loads.Values.All(static load => load.Splits.IsEmpty)) { return; }
         foreach ((ShardId shard, long requestedAt) in _splitRequestedAt.ToArray())
         {
             if (node.TicksWithSkips - requestedAt >= config.CooldownTicks) { _splitRequestedAt.Remove(shard); }
@@ -375,10 +376,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         var report = new PlacementReport(table, Facts(table)) { Keyspaces = node.Keyspaces };
         if (SplitRules.Next(report, _splitRequestedAt.Keys.ToHashSet()) is not { } split) { return; }
         _splitRequestedAt[split.Shard] = node.TicksWithSkips;
-        _inFlight++;
+        _pendingProposals++;
         node.ProposeMapChange(HostCommand.BeginSplit(new(split.Shard, split.Slot)), _ =>
         {
-            _inFlight--;
+            _pendingProposals--;
             GroupSplit? begun = node.Keyspaces.Find(split.Shard)?.ActiveSplit;
             if (begun?.Parent != split.Shard || begun.Child.Slots.First != split.Slot) { return; }
             bool isBySize = split.Reason == SplitReason.Size;
@@ -414,10 +415,10 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
 
     private void ProposeMove(Replica mapReplica, PlacementStep step, bool isStandby = false)
     {
-        _inFlight++;
+        _pendingProposals++;
         mapReplica.Propose(new HostRequest(outcome =>
         {
-            _inFlight--;
+            _pendingProposals--;
             if (outcome == RequestOutcome.Done) { node.Report(step.Shard, "copy-moves", $"reason={step.Reason.ToString().ToLowerInvariant()} to={step.To.Value:x} from={step.From.Value:x} bytes={step.Bytes}"); }
         })
         {

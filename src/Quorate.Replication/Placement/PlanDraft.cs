@@ -182,13 +182,14 @@ internal sealed class PlanDraft
     /// relative to their weight. A deterministic hash breaks ties.
     /// </summary>
     /// <param name="shard">The shard.</param>
-    /// <param name="without">The member whose replica is removed, or none.</param>
+    /// <param name="sourceMember">The member whose replica is removed, or none.</param>
     /// <param name="isRepair">True if the shard lacks a replica.</param>
     /// <param name="mayLackLabel">
     /// True to accept a member without the shard's label if no member with the label can host the replica. A member
     /// that is only busy with other transfers counts as able to host it.
     /// </param>
-    public NodeId ChooseTarget(ShardPlacements shard, NodeId without, bool isRepair = false, bool mayLackLabel = false)
+    public NodeId ChooseTarget(
+        ShardPlacements shard, NodeId sourceMember, bool isRepair = false, bool mayLackLabel = false)
     {
         string label = shard.Label;
         int percent = isRepair ? RepairPercent(shard, label) : _limits.ReceivePercent;
@@ -201,7 +202,7 @@ internal sealed class PlanDraft
 
         ZoneRules zones = ZonesOf(label);
         NodeId[] neighbors = Sites.SiblingHosts(shard);
-        NodeId[] hosts = [.. HostsOf(shard).Where(host => host != without), .. neighbors];
+        NodeId[] hosts = [.. HostsOf(shard).Where(host => host != sourceMember), .. neighbors];
         long cost = CostOf(shard);
         return _nodes.Values.Where(node => node.Facts.HasLabel(label) && CanReceive(node, shard, percent))
             .OrderBy(node => zones.Excess([.. hosts, node.Facts.Node], shard.ReplicationFactor + neighbors.Length))
@@ -243,7 +244,7 @@ internal sealed class PlanDraft
     }
 
     /// <summary>The cost of one replica in bytes: its size, a fixed overhead, and its recent writes.</summary>
-    public long CostOf(ShardPlacements shard) => SizeOf(shard) + _limits.ReplicaOverheadBytes + (_writeRates.GetValueOrDefault(shard.Shard) * _limits.SecondsOfWrites);
+    public long CostOf(ShardPlacements shard) => SizeOf(shard) + _limits.ReplicaOverheadBytes + (_writeRates.GetValueOrDefault(shard.Shard) * _limits.WriteRateWeightSeconds);
 
     /// <summary>A node's disk usage in percent, including incoming replicas; 0 if it is unknown.</summary>
     public int DiskPercentOf(NodeId node) => _nodes[node].DiskPercentWith(0);

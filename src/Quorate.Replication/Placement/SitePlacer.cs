@@ -45,7 +45,7 @@ public static class SitePlacer
         NodeFacts? BestCandidate(string region, List<NodeId> siteMembers) => report.Nodes
             .Where(static member => member is { IsVoter: true, IsReachable: true, Mode: MemberMode.Full })
             .Where(
-                member => mayShare ? report.Table.RegionAdmits(region, member.Node) : member.Traits.IsInRegion(region))
+                member => mayShare ? report.Table.RegionAllows(region, member.Node) : member.Traits.IsInRegion(region))
             .Where(member => !(mayShare || region.Length > 0 ? siteMembers : used).Contains(member.Node))
             .OrderBy(member => used.Count(node => node == member.Node))
             .ThenByDescending(member => member.HasLabel(label))

@@ -15,7 +15,7 @@ internal static class SiteRebuilds
     /// </summary>
     public static PlacementChange.Site? Next(PlacementReport report, Keyspace keyspace)
     {
-        SiteCensus census = report.CensusOf(keyspace);
+        SiteHealth census = report.SiteHealthOf(keyspace);
         if (!census.HasServingSite) { return null; }
         foreach (KeyspaceSite site in keyspace.Sites.Where(site => census.HasNoMembers(site) || IsDrained(site)))
         {

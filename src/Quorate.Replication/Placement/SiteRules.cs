@@ -25,7 +25,7 @@ internal sealed class SiteRules(KeyspaceList keyspaces, PlacementTable table, IE
     /// <summary>True if a site's replica is outside its region, or on a member that another site needs.</summary>
     public bool IsMisplaced(NodeId host, ShardPlacements shard) => IsManagedSite(shard)
         && (keyspaces.RoleOf(shard.Shard).Region is { Length: > 0 } region
-            ? !table.RegionAdmits(region, host)
+            ? !table.RegionAllows(region, host)
             : Siblings(shard).Any(other => HostsAfterSteps(other).SequenceEqual([host])));
 
     /// <summary>

@@ -10,12 +10,12 @@ namespace Quorate.Replication;
 /// <param name="slots">
 /// The shard's hash slots. Rows of other slots, such as those left over from a split, are ignored.
 /// </param>
-/// <param name="firstRow">The <see cref="ISplitMachine.SlotStartKey"/> of any slot.</param>
-internal sealed class SlotWeights(SlotRange slots, ReadOnlyMemory<byte> firstRow)
+/// <param name="slotStartKey">The <see cref="ISplitMachine.SlotStartKey"/> of any slot.</param>
+internal sealed class SlotWeights(SlotRange slots, ReadOnlyMemory<byte> slotStartKey)
 {
     private const int MinSideDivisor = 8; // The smaller side of a split must exceed an eighth of the threshold.
 
-    private readonly byte[] _prefix = firstRow[..^sizeof(ushort)].ToArray();
+    private readonly byte[] _prefix = slotStartKey[..^sizeof(ushort)].ToArray();
     private readonly long[] _bytes = new long[slots.Last - slots.First + 1];
 
     /// <summary>The bytes of all slots.</summary>

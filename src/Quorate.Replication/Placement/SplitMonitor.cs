@@ -14,7 +14,7 @@ internal sealed class SplitMonitor(NodeCore node, PlacementConfig config)
 {
     // The number of load report intervals for which a shard's write rate must stay above the split threshold: a minute
     // by default.
-    private const int BusyReports = 12;
+    private const int BusyReportIntervals = 12;
 
     // A large shard is scanned again after it has changed by an eighth of the threshold.
     private const int ScansPerThreshold = 8;
@@ -51,9 +51,9 @@ internal sealed class SplitMonitor(NodeCore node, PlacementConfig config)
     }
 
     private bool IsCurrent(ShardTracker tracker) =>
-        node.Find(tracker.Replica.Shard) == tracker.Replica && BasisOf(tracker.Replica) == tracker.Basis;
+        node.Find(tracker.Replica.Shard) == tracker.Replica && BasisOf(tracker.Replica) == tracker.MeasurementBasis;
 
-    private Basis? BasisOf(Replica replica) =>
+    private MeasurementBasis? BasisOf(Replica replica) =>
         replica.Role == Role.Leader
         && node.Keyspaces.Find(replica.Shard) is { AutoSplit.IsEnabled: true, IsRestoring: false } keyspace
         && keyspace.Shards.Count() < SplitRules.MaxShards
@@ -64,7 +64,7 @@ internal sealed class SplitMonitor(NodeCore node, PlacementConfig config)
     private void MeasureLoad(ShardTracker tracker)
     {
         (Sample before, Sample now) = (tracker.LastSample, Sample.Of(tracker.Replica, node));
-        long threshold = tracker.Basis.Policy.BytesPerSecond;
+        long threshold = tracker.MeasurementBasis.Policy.BytesPerSecond;
         tracker.LastSample = now;
         if (threshold == 0 || now.RateSince(before) < threshold)
         {
@@ -75,7 +75,7 @@ internal sealed class SplitMonitor(NodeCore node, PlacementConfig config)
 
         if (tracker.Writes is { } writes)
         {
-            if (now.Tick - tracker.BusySince.Tick < (long)BusyReports * config.LoadReportTicks) { return; }
+            if (now.Tick - tracker.BusySince.Tick < (long)BusyReportIntervals * config.LoadReportTicks) { return; }
             long seconds = Math.Max(1, (now.Milliseconds - tracker.BusySince.Milliseconds) / 1000);
             tracker.ByLoad = tracker.Propose(
                 writes.Median(threshold * seconds), SplitReason.Load, now.RateSince(tracker.BusySince));
@@ -92,7 +92,7 @@ internal sealed class SplitMonitor(NodeCore node, PlacementConfig config)
         long changed = Math.Max(
             tracker.Replica.AppliedBytes - tracker.LastScan.AppliedBytes,
             Math.Abs(tracker.Replica.MeasureSize() - tracker.LastScan.Size));
-        return tracker.IsLarge && changed >= tracker.Basis.Policy.Bytes / ScansPerThreshold;
+        return tracker.IsLarge && changed >= tracker.MeasurementBasis.Policy.Bytes / ScansPerThreshold;
     }
 
     private void ScanRows(ShardTracker tracker)
@@ -108,7 +108,7 @@ internal sealed class SplitMonitor(NodeCore node, PlacementConfig config)
                 maySplit = machine.IsSplittable(view);
                 if (maySplit && isLarge) { RowSampler.Sample(view, sizes.Add); }
             },
-            failure => node.RunInControlTurn(() =>
+            failure => node.RunWithLoopsPaused(() =>
             {
                 view.Dispose();
                 _isScanning = false;
@@ -116,7 +116,7 @@ internal sealed class SplitMonitor(NodeCore node, PlacementConfig config)
                 // The scrubber handles corrupt files. A failed scan is repeated after the other scans that are due.
                 if (failure is not (null or DiskException or CorruptFileException)) { throw failure; }
                 if (failure is not null) { tracker.LastScan = tracker.LastScan with { Size = 0 }; }
-                long threshold = tracker.Basis.Policy.Bytes;
+                long threshold = tracker.MeasurementBasis.Policy.Bytes;
                 tracker.MaySplit = maySplit && failure is null;
                 tracker.BySize = !isLarge || sizes.Total < threshold
                     ? null
@@ -126,7 +126,7 @@ internal sealed class SplitMonitor(NodeCore node, PlacementConfig config)
     }
 
     // The conditions under which a shard is measured. Its measurements restart when any of these values changes.
-    private sealed record Basis(SlotRange Slots, SplitPolicy Policy, ShardId LastSplit);
+    private sealed record MeasurementBasis(SlotRange Slots, SplitPolicy Policy, ShardId LastSplit);
 
     private readonly record struct Sample(long Tick, long Milliseconds, long AppliedBytes, long Size)
     {
@@ -138,11 +138,11 @@ internal sealed class SplitMonitor(NodeCore node, PlacementConfig config)
     }
 
     // The measurements and split proposals of one shard.
-    private sealed class ShardTracker(Replica replica, Basis basis, NodeCore node)
+    private sealed class ShardTracker(Replica replica, MeasurementBasis basis, NodeCore node)
     {
         public Replica Replica => replica;
 
-        public Basis Basis => basis;
+        public MeasurementBasis MeasurementBasis => basis;
 
         public Sample LastSample { get; set; } = Sample.Of(replica, node);
 

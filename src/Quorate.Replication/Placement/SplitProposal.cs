@@ -36,6 +36,6 @@ public sealed record SplitProposal(ShardId Shard, int LastSlot, int Slot, SplitR
     }
 
     internal static SplitProposal Read(ref ByteReader reader) => new(
-        new(reader.VarUInt()), reader.Count(SlotRange.Count - 1), reader.Count(SlotRange.Count - 1),
-        (SplitReason)reader.Count((int)SplitReason.Load), reader.VarInt());
+        new(reader.VarUInt()), reader.ReadCount(SlotRange.Count - 1), reader.ReadCount(SlotRange.Count - 1),
+        (SplitReason)reader.ReadCount((int)SplitReason.Load), reader.VarInt());
 }

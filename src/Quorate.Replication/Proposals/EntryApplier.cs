@@ -24,13 +24,13 @@ internal sealed class EntryApplier(
     private (int Number, bool IsAwaited) _deferredCommand;
 
     // The number of the current entry's commands that had been applied when the time budget ran out.
-    private int _pausedAfter;
+    private int _appliedBeforePause;
 
     // The size of the replies that the current entry has produced so far.
     private long _entryReplyBytes;
 
     /// <summary>True if the time budget ran out between two commands of an entry.</summary>
-    public bool IsPaused => _pausedAfter > 0;
+    public bool IsPaused => _appliedBeforePause > 0;
 
     /// <summary>Applies an entry, or continues it.</summary>
     /// <returns>
@@ -39,13 +39,13 @@ internal sealed class EntryApplier(
     public bool TryApply(in LogEntry entry, TurnBudget? turnBudget)
     {
         Invariant.Holds(
-            _deferredCommand.Number + _pausedAfter == 0
+            _deferredCommand.Number + _appliedBeforePause == 0
                 || (_interruptedIndex == entry.Index && (_deferredCommand.Number == 0 || !IsPaused)),
-            $"entry {entry.Index} resumes {_interruptedIndex} at command {_deferredCommand.Number} or after {_pausedAfter}");
+            $"entry {entry.Index} resumes {_interruptedIndex} at command {_deferredCommand.Number} or after {_appliedBeforePause}");
         var reader = new EntryPayload.Reader(entry.Payload.Span);
         if (_interruptedIndex != entry.Index) { clock.Set(clock.Applied + reader.Elapsed); }
-        int appliedCount = _pausedAfter;
-        _pausedAfter = 0;
+        int appliedCount = _appliedBeforePause;
+        _appliedBeforePause = 0;
         if (_deferredCommand.Number + appliedCount == 0)
         {
             _entryReplyBytes = 0;
@@ -76,7 +76,7 @@ internal sealed class EntryApplier(
             if (commandNumber > appliedCount + 1 && turnBudget?.IsExhaustedAfterStep() == true)
             {
                 Probes.PausedInEntry.Hit();
-                (_interruptedIndex, _pausedAfter) = (entry.Index, commandNumber - 1);
+                (_interruptedIndex, _appliedBeforePause) = (entry.Index, commandNumber - 1);
                 return false;
             }
 
@@ -141,7 +141,7 @@ internal sealed class EntryApplier(
     }
 
     /// <summary>Discards the position within a partly applied entry.</summary>
-    public void Abandon() => (_deferredCommand, _pausedAfter) = (default, 0);
+    public void Abandon() => (_deferredCommand, _appliedBeforePause) = (default, 0);
 
     /// <summary>Releases the buffer if it is larger than the given size.</summary>
     public void TrimBuffer(int maxRetainedBytes) => _reply.Clear(maxRetainedBytes);

@@ -26,14 +26,14 @@ internal sealed class LeaderQueue(
     private readonly Queue<Item> _small = [];
     private readonly Queue<Item> _large = [];
     private readonly Queue<Item> _membershipCommands = [];
-    private readonly List<(NodeId Origin, ulong Sequence)> _refused = [];
+    private readonly List<(NodeId Origin, ulong Sequence)> _refusedForwards = [];
     private readonly ByteWriter _header = new(); // The header of an entry or of one command.
 
     // A membership change that fails validation (a refusal) enters the log as an ordinary command. Until that command
     // is applied, a retry of the change is not recognized as a duplicate. The retry must not be validated meanwhile,
     // because the result could differ. These fields track the refusal: first in the queue, then in the log.
-    private bool _isRefusalQueued;
-    private LogIndex _refusalIndex;
+    private bool _isRefusedChangeQueued;
+    private LogIndex _refusedChangeIndex;
 
     /// <summary>The size of all commands that wait.</summary>
     public long Bytes { get; private set; }
@@ -47,19 +47,19 @@ internal sealed class LeaderQueue(
     /// <summary>
     /// True if no command waits, and no member remains to be told that its forwarded command was refused.
     /// </summary>
-    public bool IsIdle => _small.Count + _large.Count + _membershipCommands.Count + _refused.Count == 0;
+    public bool IsIdle => _small.Count + _large.Count + _membershipCommands.Count + _refusedForwards.Count == 0;
 
     /// <summary>True while a refused membership change is in the log, but not applied.</summary>
-    public bool IsRefusalInLog => replica.Applied < _refusalIndex;
+    public bool IsRefusedChangeInLog => replica.Applied < _refusedChangeIndex;
 
     /// <summary>True while a refused membership change is queued or in the log, but not applied.</summary>
-    public bool IsRefusalPending => _isRefusalQueued || IsRefusalInLog;
+    public bool IsRefusedChangePending => _isRefusedChangeQueued || IsRefusedChangeInLog;
 
     private bool AreWritesPaused =>
         machine.Transactions is { WritesPausedUntil: > 0 and var until } && clock.Estimate < until;
 
     /// <summary>Clears the refused membership change of an earlier term.</summary>
-    public void BeginTerm() => (_isRefusalQueued, _refusalIndex) = (false, LogIndex.Zero);
+    public void BeginTerm() => (_isRefusedChangeQueued, _refusedChangeIndex) = (false, LogIndex.Zero);
 
     /// <summary>Queues the commands of this node's own requests.</summary>
     public void AddUnsent()
@@ -97,7 +97,7 @@ internal sealed class LeaderQueue(
     }
 
     /// <summary>Refuses a forwarded command. The member sends it again after <see cref="SendRefusals"/>.</summary>
-    public void Refuse(NodeId origin, ulong sequence) => _refused.Add((origin, sequence));
+    public void Refuse(NodeId origin, ulong sequence) => _refusedForwards.Add((origin, sequence));
 
     /// <summary>
     /// Keeps a command that has timed out at its sender from entering the log after later commands. If such a command
@@ -131,7 +131,7 @@ internal sealed class LeaderQueue(
         Item refused = _membershipCommands.Peek();
         RemoveMembershipCommand();
         Enqueue(refused with { Command = ordinary }, isOrdinary: true);
-        _isRefusalQueued = true;
+        _isRefusedChangeQueued = true;
     }
 
     /// <summary>
@@ -146,7 +146,7 @@ internal sealed class LeaderQueue(
 
         // A timer, a refused membership change and a backup's write pause each wait until the small commands are in the
         // log, so in those cases the small commands ignore the limit.
-        bool mustDrain = clock.WantsEntry || _isRefusalQueued || AreWritesPaused;
+        bool mustDrain = clock.WantsEntry || _isRefusedChangeQueued || AreWritesPaused;
         if (!(hasRoom || mustDrain) || !ProposeFrom(_small, mustDrain ? long.MaxValue : maxUncommittedBytes))
         {
             return;
@@ -174,21 +174,25 @@ internal sealed class LeaderQueue(
 
         (Bytes, LargeBytes) = (0, 0);
         order.ClearLocations();
-        _isRefusalQueued = false;
+        _isRefusedChangeQueued = false;
     }
 
     /// <summary>Sends each member the sequence numbers of its commands that were refused.</summary>
     public void SendRefusals()
     {
-        for (int i = 0; i < _refused.Count;)
+        for (int i = 0; i < _refusedForwards.Count;)
         {
-            NodeId origin = _refused[i].Origin;
+            NodeId origin = _refusedForwards[i].Origin;
             var sequences = new List<ulong>();
-            for (; i < _refused.Count && _refused[i].Origin == origin; i++) { sequences.Add(_refused[i].Sequence); }
+            for (; i < _refusedForwards.Count && _refusedForwards[i].Origin == origin; i++)
+            {
+                sequences.Add(_refusedForwards[i].Sequence);
+            }
+
             PeerFrame.AddForwardRefused(replica.FrameTo(origin), replica.Shard, CollectionsMarshal.AsSpan(sequences));
         }
 
-        _refused.Clear();
+        _refusedForwards.Clear();
     }
 
     private static void ReleaseBufferReference(ProposeRequest? request)
@@ -254,7 +258,11 @@ internal sealed class LeaderQueue(
             payloads.Commit(position.Index);
             throttle.Consume(entry.Length, isLarge);
             clock.OnProposed(position.Index, stamp, withTimer: drainsSmallQueue);
-            if (drainsSmallQueue && _isRefusalQueued) { (_isRefusalQueued, _refusalIndex) = (false, position.Index); }
+            if (drainsSmallQueue && _isRefusedChangeQueued)
+            {
+                (_isRefusedChangeQueued, _refusedChangeIndex) = (false, position.Index);
+            }
+
             for (int i = 0; i < count; i++)
             {
                 (QueuedCommand command, _, ProposeRequest? request) = queue.Dequeue();

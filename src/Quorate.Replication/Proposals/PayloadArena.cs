@@ -12,7 +12,7 @@ namespace Quorate.Replication;
 internal sealed class PayloadArena(PayloadPool pool, int chunkBytes)
 {
     private const int FirstChunkBytes = 4096; // On a node with many groups, most logs are small.
-    private const int MaxPooledChunks = 5; // Larger payloads are rare, so their memory is not pooled.
+    private const int MaxPooledSizeInChunks = 5; // Larger payloads are rare, so their memory is not pooled.
 
     // The full chunks, each with the highest index that may use it. Invariant: those indexes never decrease, and a
     // chunk returns to the pool only when the log has dropped that index.
@@ -87,7 +87,7 @@ internal sealed class PayloadArena(PayloadPool pool, int chunkBytes)
 
     private Memory<byte> AllocateLarge(int bytes)
     {
-        if (NewChunkBytes < chunkBytes || bytes > MaxPooledChunks * chunkBytes)
+        if (NewChunkBytes < chunkBytes || bytes > MaxPooledSizeInChunks * chunkBytes)
         {
             return ByteArrays.AllocateUninitialized(bytes);
         }

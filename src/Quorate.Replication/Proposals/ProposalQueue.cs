@@ -42,7 +42,7 @@ internal sealed class ProposalQueue
     public ulong ExpiredThrough => _pending.ExpiredThrough;
 
     /// <summary>
-    /// The source of this queue's sequence numbers. It outlives the replica in <see cref="UsedNumbers"/>.
+    /// The source of this queue's sequence numbers. It outlives the replica in <see cref="UsedReplicaIds"/>.
     /// </summary>
     public PendingRequests SequenceSource => _pending;
 

@@ -46,7 +46,7 @@ internal sealed class WriteThrottle(Replica replica)
             return;
         }
 
-        Probes.WritersSlowed.Hit();
+        Probes.WritesThrottled.Hit();
         long refill = Math.Max(1, ThrottledRate * replica.Config.TickMilliseconds / 1000);
         (_smallBudget, _largeBudget) = (Math.Min(0, _smallBudget) + refill, Math.Min(0, _largeBudget) + refill);
     }

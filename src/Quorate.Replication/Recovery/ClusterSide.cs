@@ -25,7 +25,7 @@ internal sealed record ClusterSide(
     {
         var reader = new ByteReader(bytes);
         (byte format, ClusterId cluster, NodeId node) = (reader.U8(), new(reader.U64()), new(reader.U64()));
-        var members = new NodeId[reader.Count(bytes.Length / sizeof(ulong))];
+        var members = new NodeId[reader.ReadCount(bytes.Length / sizeof(ulong))];
         for (int i = 0; i < members.Length; i++) { members[i] = new(reader.U64()); }
         List<KnownMember> lost = [];
         while (reader.Remaining > 0 && !reader.Failed)

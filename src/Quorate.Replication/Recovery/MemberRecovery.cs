@@ -86,7 +86,7 @@ internal sealed class MemberRecovery(NodeCore node)
         if (DeclareLost(order.DeclareLost) is { } error) { return error; }
         if (order.MustSeal) { node.Standby.Seal(order.QuiescentStateHash, order.Survivors); }
         foreach (ShardId shard in order.Rebuild) { node.Reconciler.Rebuild(shard); }
-        foreach (ShardId shard in order.WaivePromises) { node.Find(shard)?.Recovery.WaivePromises(); }
+        foreach (ShardId shard in order.WaiveVoteFloors) { node.Find(shard)?.Recovery.WaiveVoteFloor(); }
         foreach (ForcedElection election in order.Elections)
         {
             if (node.Find(election.Shard)?.Recovery.ForceElection(election) != true) { continue; }

@@ -61,7 +61,8 @@ internal static class RecoveryCodec
             ClusterGroupVoters = ReadPlaces(ref reader),
             Map = ReadList(ref reader, ReadShard),
             Replicas = ReadList(ref reader, ReadReplica),
-            Standby = reader.Remaining > 0 ? (StandbyState)reader.Count((int)StandbyState.Sealed) : StandbyState.None,
+            Standby =
+                reader.Remaining > 0 ? (StandbyState)reader.ReadCount((int)StandbyState.Sealed) : StandbyState.None,
             Rebuildable = reader.Remaining > 0 ? ReadShards(ref reader) : [],
             Region = reader.Remaining > 0
                 ? new(ReadList(ref reader, ReadRegionShard), ReadNodes(ref reader), reader.Bool(), reader.U64())
@@ -78,7 +79,7 @@ internal static class RecoveryCodec
         writer.U8(Format);
         writer.U64(order.Member.Value);
         Write(writer, order.DeclareLost);
-        WriteShards(writer, order.WaivePromises);
+        WriteShards(writer, order.WaiveVoteFloors);
         WriteList(writer, order.Elections, Write);
         WriteList(writer, order.Reinstate, Write);
         Write(writer, order.RemoveMembers);
@@ -100,7 +101,7 @@ internal static class RecoveryCodec
         var order = new RecoveryOrder(new NodeId(reader.U64()))
         {
             DeclareLost = ReadNodes(ref reader),
-            WaivePromises = ReadShards(ref reader),
+            WaiveVoteFloors = ReadShards(ref reader),
             Elections = ReadList(ref reader, ReadElection),
             Reinstate = ReadList(ref reader, ReadReinstate),
             RemoveMembers = ReadNodes(ref reader),
@@ -140,7 +141,8 @@ internal static class RecoveryCodec
         writer.VarUInt(shard.Awaited.DeniedAt.Value);
     }
 
-    private static RegionShard ReadRegionShard(ref ByteReader from) => new(new(from.VarUInt()), from.Count(MaxItems))
+    private static RegionShard ReadRegionShard(
+        ref ByteReader from) => new(new(from.VarUInt()), from.ReadCount(MaxItems))
     {
         Applied = new(from.VarUInt()),
         IsVerified = from.Bool(),
@@ -192,7 +194,7 @@ internal static class RecoveryCodec
             InitialVoters = ReadPlaces(ref reader),
             Parent = new(reader.VarUInt()),
         };
-        int shardType = reader.Count(SiteShard);
+        int shardType = reader.ReadCount(SiteShard);
         return shard with
         {
             DependsOnSplit = shardType == SplitShard,
@@ -212,7 +214,7 @@ internal static class RecoveryCodec
         writer.VarUInt(replica.Term.Value);
         Write(writer, replica.Last);
         writer.VarUInt(replica.Commit.Value);
-        Write(writer, replica.Promised);
+        Write(writer, replica.VoteFloor);
         WriteList(writer, replica.Memberships, static (to, membership) => MembershipCodec.Encode(membership, to));
         HostRecords.WriteChangeContext(writer, replica.Places);
         writer.U64(replica.LastStamp.Value);
@@ -224,7 +226,7 @@ internal static class RecoveryCodec
         new(reader.VarUInt()), ReadPlace(ref reader), new(reader.VarUInt()), ReadPosition(ref reader),
         new(reader.VarUInt()))
     {
-        Promised = ReadPosition(ref reader),
+        VoteFloor = ReadPosition(ref reader),
         Memberships = ReadList(ref reader, ReadMembership),
         Places = ReadPlaces(ref reader),
         LastStamp = new(reader.U64()),
@@ -261,7 +263,7 @@ internal static class RecoveryCodec
     private static ImmutableArray<T> ReadList<T>(ref ByteReader reader, Reader<T> read)
     {
         ImmutableArray<T>.Builder items = ImmutableArray.CreateBuilder<T>();
-        for (int left = reader.Count(MaxItems); left > 0 && !reader.Failed; left--) { items.Add(read(ref reader)); }
+        for (int left = reader.ReadCount(MaxItems); left > 0 && !reader.Failed; left--) { items.Add(read(ref reader)); }
         return items.ToImmutable();
     }
 }

@@ -39,7 +39,7 @@ public sealed record RecoveryOrder(NodeId Member)
     /// <summary>
     /// The shards whose replicas must stop waiting for lost peers to confirm their earlier votes and log entries.
     /// </summary>
-    internal ImmutableArray<ShardId> WaivePromises { get; init; } = [];
+    internal ImmutableArray<ShardId> WaiveVoteFloors { get; init; } = [];
 
     /// <summary>
     /// The forced elections to start, for the shards whose most up-to-date replica is on this member.

@@ -92,36 +92,43 @@ internal sealed class RecoveryPlanner
 
     public RecoveryPlan Plan()
     {
-        SurvivingShard[] broken =
+        SurvivingShard[] shardsWithoutQuorum =
         [
             .. _shards.Values.Where(static shard => !shard.HasQuorum && !shard.IsBeingCreated)
                 .OrderBy(static shard => shard.Shard != ShardId.Cluster),
         ];
         SortedSet<NodeId> recorded = [.. _reports.SelectMany(static report => report.DeclaredLost)];
-        SortedSet<NodeId> declaredLost = [.. broken.SelectMany(static shard => shard.Nodes)];
-        if (!AreConfirmedRemoved()) { declaredLost.UnionWith(_members); }
+        SortedSet<NodeId> declaredLost = [.. shardsWithoutQuorum.SelectMany(static shard => shard.Nodes)];
+        if (!AreLostMembersRemoved()) { declaredLost.UnionWith(_members); }
         declaredLost.ExceptWith(_survivors);
         var plan = new RecoveryPlan
         {
             Survivors = [.. _survivors],
-            Shards = [.. broken.Select(static shard => shard.Describe())],
+            Shards = [.. shardsWithoutQuorum.Select(static shard => shard.Describe())],
             LostSites = [.. _lostSites.Select(static site => site.Describe())],
-            HealthyShards = _shards.Count - broken.Length,
+            HealthyShards = _shards.Count - shardsWithoutQuorum.Length,
             IsTakeover = _isTakeover,
             KeepsTransactions = _reports.All(static report => report.Standby == StandbyState.Consistent),
         };
         bool isInterrupted = recorded.Overlaps(declaredLost);
-        if (_request is null && broken.Length == 0 && !isInterrupted) { return plan with { IsDone = true }; }
+        if (_request is null && shardsWithoutQuorum.Length == 0 && !isInterrupted)
+        {
+            return plan with { IsDone = true };
+        }
 
         declaredLost.UnionWith(_request?.DeclaredLost ?? []);
         IEnumerable<NodeId> reachable = _reports.SelectMany(static report => report.ReachablePeers).Concat(_survivors);
 
         // The first plan is also refused if a survivor reaches any member that sent no report. Later plans are not
         // refused for that reason, because replacement members may be joining by then.
-        IEnumerable<NodeId> leftOut = _request is null && !isInterrupted ? reachable.Except(_survivors) : [];
-        ImmutableArray<NodeId> alive = [.. declaredLost.Intersect(reachable).Union(leftOut).Except(recorded)];
+        IEnumerable<NodeId> unreportedPeers = _request is null && !isInterrupted ? reachable.Except(_survivors) : [];
+        ImmutableArray<NodeId> alive = [.. declaredLost.Intersect(reachable).Union(unreportedPeers).Except(recorded)];
         plan = plan with { DeclaredLost = [.. declaredLost], StillReachable = alive };
-        if (FindRefusalReason(plan, broken, recorded) is { } reason) { return plan with { RefusalReason = reason }; }
+        if (FindRefusalReason(plan, shardsWithoutQuorum, recorded) is { } reason)
+        {
+            return plan with { RefusalReason = reason };
+        }
+
         if (_region is not null) { plan = CheckAtomicity(plan, _region, recorded); }
         return _request is null ? plan
             : plan.TakeoverRisk is null || _request.AllowsPartial ? WithNextOrders(plan)
@@ -157,7 +164,7 @@ internal sealed class RecoveryPlanner
 
     // True if the lost members have been removed, which is the last step. New members may join from then on, and must
     // not count as lost just because they do not respond yet.
-    private bool AreConfirmedRemoved() => _request is { DeclaredLost.IsEmpty: false } && _mapShard.Live.Any(replica =>
+    private bool AreLostMembersRemoved() => _request is { DeclaredLost.IsEmpty: false } && _mapShard.Live.Any(replica =>
         replica.Place.Node == Leader && !replica.Places.Any(place => _request.DeclaredLost.Contains(place.Node)));
 
     // If the first shard was restarted empty, it names the cluster group's initial voters again, with new replica ids.
@@ -187,7 +194,8 @@ internal sealed class RecoveryPlanner
     private IEnumerable<ShardId> RebuildableOn(RecoveryReport report) =>
         report.Rebuildable.Where(shard => _isTakeover && _shards.GetValueOrDefault(shard) is { MostUpToDate: null });
 
-    private string? FindRefusalReason(RecoveryPlan plan, SurvivingShard[] broken, SortedSet<NodeId> recorded)
+    private string? FindRefusalReason(
+        RecoveryPlan plan, SurvivingShard[] shardsWithoutQuorum, SortedSet<NodeId> recorded)
     {
         if (!plan.StillReachable.IsEmpty)
         {
@@ -202,7 +210,7 @@ internal sealed class RecoveryPlanner
             return $"{NamesOf(unconfirmed)} does not answer, and the confirmed plan did not give it up; plan again";
         }
 
-        return broken.Select(RefusalReasonFor).FirstOrDefault(static reason => reason is not null);
+        return shardsWithoutQuorum.Select(RefusalReasonFor).FirstOrDefault(static reason => reason is not null);
     }
 
     private string? RefusalReasonFor(SurvivingShard shard)
@@ -386,7 +394,7 @@ internal sealed class RecoveryPlanner
         NodeId leader = Leader;
         IEnumerable<RecoveryOrder> orders = _survivors.Select(member => new RecoveryOrder(member)
         {
-            WaivePromises = [.. _waivers.Where(step => step.Member == member).Select(static step => step.Shard)],
+            WaiveVoteFloors = [.. _waivers.Where(step => step.Member == member).Select(static step => step.Shard)],
             Elections = [.. _elections.Where(step => step.Member == member).Select(static step => step.Election)],
             Reinstate = member == leader ? [.. _reinstated] : [],
             Rebuild = [.. _reports.Where(report => report.Member == member).SelectMany(RebuildableOn)],
@@ -394,7 +402,7 @@ internal sealed class RecoveryPlanner
         return
         [
             .. orders.Where(static order =>
-                order.WaivePromises.Length + order.Elections.Length + order.Reinstate.Length + order.Rebuild.Length
+                order.WaiveVoteFloors.Length + order.Elections.Length + order.Reinstate.Length + order.Rebuild.Length
                     > 0),
         ];
     }

@@ -180,7 +180,7 @@ internal sealed record RecoveryReplica(
     ShardId Shard, ReplicaLocation Place, Term Term, LogPosition Last, LogIndex Commit)
 {
     /// <summary>The replica's vote floor: it votes for no candidate whose log ends before this entry.</summary>
-    public LogPosition Promised { get; init; }
+    public LogPosition VoteFloor { get; init; }
 
     /// <summary>
     /// The membership as of <see cref="Commit"/>, followed by the result of each later change in its log.

@@ -25,7 +25,7 @@ internal sealed class ReplicaRecovery(Replica replica, RaftCore raft)
     /// <summary>Describes this replica for the recovery planner.</summary>
     public RecoveryReplica BuildReport()
     {
-        SortedList<ReplicaId, NodeId> places = replica.Members.CopyPlaces();
+        SortedList<ReplicaId, NodeId> places = replica.Members.CopyReplicaNodes();
         List<Membership> memberships = [raft.Membership];
         foreach ((LogIndex index, MembershipChange change, Membership result) in raft.UnappliedChanges())
         {
@@ -39,7 +39,7 @@ internal sealed class ReplicaRecovery(Replica replica, RaftCore raft)
         bool hasState = !replica.IsBlank && !replica.IsTombstoned;
         return new(replica.Shard, Self, raft.Term, raft.Last, raft.Commit)
         {
-            Promised = raft.MaxAcknowledged,
+            VoteFloor = raft.MaxAcknowledged,
             Memberships = [.. memberships],
             Places = [.. members.Select(member => new ReplicaLocation(member, places.GetValueOrDefault(member)))],
             LastStamp = holdsEntriesBack ? replica.CurrentEntry.Stamp : replica.LastStamp,
@@ -58,7 +58,7 @@ internal sealed class ReplicaRecovery(Replica replica, RaftCore raft)
     }
 
     /// <inheritdoc cref="RaftCore.WaiveVoteFloor"/>
-    public void WaivePromises()
+    public void WaiveVoteFloor()
     {
         replica.MarkDirty();
         raft.WaiveVoteFloor();
@@ -77,7 +77,7 @@ internal sealed class ReplicaRecovery(Replica replica, RaftCore raft)
         ImmutableArray<ReplicaId> electorate = [.. election.Electorate.Select(static place => place.Replica)];
         ImmutableArray<ReplicaId> voters = [.. election.Voters.Select(static place => place.Replica)];
         if (!raft.ForceMembership(election.Term, electorate, voters, context.Detach())) { return false; }
-        replica.Members.AddPlaces(election.Electorate);
+        replica.Members.AddReplicaNodes(election.Electorate);
         return true;
     }
 }

@@ -101,9 +101,9 @@ public sealed class SplitBrainDetector(IFileSystem files)
         foreach (KnownMember member in _known.All)
         {
             bool isLost = side.HasDeclaredLost(member.Id);
-            bool mayKnowMore = side.Members.Contains(member.Id)
+            bool mayLackLostRecords = side.Members.Contains(member.Id)
                 && _lostCountByPeer.GetValueOrDefault(member.Id) < side.DeclaredLost.Length;
-            if (!(mayBeLost || isLost || mayKnowMore)) { continue; }
+            if (!(mayBeLost || isLost || mayLackLostRecords)) { continue; }
             var request = new ByteWriter();
             request.Raw([Kind, Format]);
             request.U64(side.Cluster.Value);

@@ -139,14 +139,15 @@ internal sealed class SurvivingShard
         (!membership.IsJoint || 2 * membership.Outgoing.Count(counts) > membership.Outgoing.Length);
 
     // True if the log reaches the last entry that the voter is known to have acknowledged.
-    private static bool CoversPromiseOf(RecoveryReplica log, RecoveryReplica voter) =>
-        Rank(log.Last).CompareTo(Rank(voter.Promised)) >= 0;
+    private static bool CoversVoteFloorOf(RecoveryReplica log, RecoveryReplica voter) =>
+        Rank(log.Last).CompareTo(Rank(voter.VoteFloor)) >= 0;
 
     // A replica that lost its files votes only for a candidate whose log has every entry that the replica once
     // acknowledged.
     private bool CanElect(Membership membership) =>
         _withLog.FirstOrDefault(replica => membership.IsVoter(replica.Id)) is { } candidate &&
-        IsQuorum(membership, voter => Live.Any(replica => replica.Id == voter && CoversPromiseOf(candidate, replica)));
+        IsQuorum(
+            membership, voter => Live.Any(replica => replica.Id == voter && CoversVoteFloorOf(candidate, replica)));
 
     // Possibly only a learner knows that the last membership change is committed. Candidates request no votes from
     // learners, so the most up-to-date voter must also be able to win in the membership that it knows.
@@ -156,5 +157,5 @@ internal sealed class SurvivingShard
 
     // True if the voter survives, and the best log reaches the last entry that the voter acknowledged.
     private bool HasAckedEntriesOf(ReplicaId voter) =>
-        Live.Any(replica => replica.Id == voter && CoversPromiseOf(MostUpToDate!, replica));
+        Live.Any(replica => replica.Id == voter && CoversVoteFloorOf(MostUpToDate!, replica));
 }

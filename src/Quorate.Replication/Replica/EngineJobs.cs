@@ -93,7 +93,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
         if (!replica.Uses(engine))
         {
             // A snapshot has replaced that engine, and may have deleted the job's files.
-            Probes.JobOfOldEngine.Hit();
+            Probes.ReplacedEngineJobEnded.Hit();
             if (failure is not (null or DiskException or CorruptFileException)) { throw failure; }
             engine.Complete(job, failed: failure is not null);
             return;

@@ -41,7 +41,7 @@ internal sealed partial class Replica
     }
 
     /// <summary>Applies committed entries until the byte or time budget is spent, or no entry is left.</summary>
-    public void ApplySlice(long budget, TurnBudget? time)
+    public void ApplyCommitted(long budget, TurnBudget? time)
     {
         Invariant.Holds(!IsHalted && !_isDiscarded, $"{Shard} applies entries while it is out of service");
         if (_steps.IsActive && !_steps.TryFinish())
@@ -84,7 +84,7 @@ internal sealed partial class Replica
                     RequestEntryIfEpochDue();
                     break;
                 case EntryKind.Command:
-                    if (_applier.TryApply(entry, MayPause ? time : null)) { break; }
+                    if (_applier.TryApply(entry, MayPauseInEntry ? time : null)) { break; }
                     if (_steps.IsActive || _applier.IsPaused) { _unpublished = position; }
                     else { Publish(position == default ? _engine.Applied : position); }
                     _jobs.Start();
@@ -141,7 +141,7 @@ internal sealed partial class Replica
     public TransactionCounts Transactions { get; private set; }
 
     // The shard with the member records never pauses within an entry: membership changes are validated against it.
-    private bool MayPause => !IsSystem || _records.State == ClusterRecordsState.Given;
+    private bool MayPauseInEntry => !IsSystem || _records.State == ClusterRecordsState.Given;
 
     /// <summary>Requests a flush of all applied entries, unless a requested flush is still pending.</summary>
     public void RequestFlush()
@@ -153,7 +153,7 @@ internal sealed partial class Replica
     }
 
     /// <summary>Requests a flush once the entries that are being applied are published.</summary>
-    public void FlushAfterSlice() => _isFlushWanted = true;
+    public void FlushAfterPublish() => _isFlushWanted = true;
 
     // Commands that write little, such as pub/sub, never fill a memtable, but only a flush lets the log drop them.
     private void FlushIfLogTooLarge()
@@ -334,7 +334,7 @@ internal sealed partial class Replica
     private void ReadAppliedRecords()
     {
         _engine.Level = _appliedLevel = _engine.TryGet(HostRecords.LevelKey, out ReadOnlySpan<byte> level)
-            ? new ByteReader(level).Count(int.MaxValue)
+            ? new ByteReader(level).ReadCount(int.MaxValue)
             : FeatureLevel.First;
         _applied.Load(_engine, Directory, _clock);
         ReadEpoch();

@@ -53,7 +53,7 @@ internal sealed partial class Replica
         {
             // Flush at once: a restarting node must know which keyspaces are deleted before it opens their replicas.
             _machine.Open(_engine);
-            FlushAfterSlice();
+            FlushAfterPublish();
         }
 
         _loop.Report(Shard, "cluster-records", $"state={after.State.ToString().ToLowerInvariant()}");

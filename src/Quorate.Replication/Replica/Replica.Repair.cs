@@ -42,7 +42,7 @@ internal sealed partial class Replica
     public HardState RetainedHardState => new(_raft.Term, _raft.Vote, LogIndex.Zero);
 
     /// <summary>The log position that a candidate must have reached to get the replacement replica's vote.</summary>
-    public LogPosition PromisedPosition => _raft.MaxAcknowledged;
+    public LogPosition VoteFloor => _raft.MaxAcknowledged;
 
     /// <summary>True if the state is intact, and the log has every entry that the replica ever acknowledged.</summary>
     public bool IsRebuilt => !IsBlank && Damage is null && _raft.HasReachedVoteFloor;
@@ -76,11 +76,11 @@ internal sealed partial class Replica
     }
 
     /// <summary>The ids that a later replica of this shard must not reuse in this incarnation of the node.</summary>
-    public UsedNumbers UsedIdentifiers =>
+    public UsedReplicaIds UsedIdentifiers =>
         new(_proposals.SequenceSource, _reads.LastContext, LastGeneration, _engine.Applied.Index);
 
     /// <summary>Continues after the ids that the previous replica used. No request may be pending yet.</summary>
-    public void ContinueAfter(in UsedNumbers used)
+    public void ContinueAfter(in UsedReplicaIds used)
     {
         _proposals.ContinueAfter(used.Requests!);
         _reads.ContinueAfter(used.Context);
@@ -101,4 +101,5 @@ internal sealed partial class Replica
 /// <param name="Context">The context of the last ReadIndex request.</param>
 /// <param name="Generation">The highest generation number.</param>
 /// <param name="Applied">The applied index of the last replica.</param>
-internal readonly record struct UsedNumbers(PendingRequests? Requests, ulong Context, int Generation, LogIndex Applied);
+internal readonly record struct UsedReplicaIds(
+    PendingRequests? Requests, ulong Context, int Generation, LogIndex Applied);

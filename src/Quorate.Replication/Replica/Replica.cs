@@ -14,7 +14,7 @@ namespace Quorate.Replication;
 internal sealed partial class Replica
 {
     private const int ReclaimDivisor = 8;
-    private const int AdaptTicks = 10;
+    private const int CacheTuningTicks = 10;
     private const int RetainedBufferBytes = 256; // The capacity, in bytes, that a trimmed buffer retains.
 
     private readonly ShardLoop _loop;
@@ -39,10 +39,10 @@ internal sealed partial class Replica
     private readonly SnapshotTransfers _snapshots;
     private readonly ReplicaCheck _consistencyCheck;
     private readonly ShardRestore _restore;
-    private readonly StoreUpkeep _upkeep;
+    private readonly StoreMaintenance _upkeep;
     private readonly ReplicaCleanup _cleanup;
     private readonly CommandSteps _steps;
-    private readonly ReachabilityMonitor? _reach;
+    private readonly ReachabilityMonitor? _reachability;
     private readonly EngineJobs _jobs;
     private readonly FirstShardWatch _firstShard;
     private readonly ReplicaQuarantine _quarantine;
@@ -67,7 +67,7 @@ internal sealed partial class Replica
     public Replica(
         ShardLoop loop, ShardDescriptor descriptor, ReplicaId self, RecoveredShard? recovered, ulong incarnation,
         Prng random,
-        UsedNumbers used = default)
+        UsedReplicaIds used = default)
     {
         _loop = loop;
         Shard = descriptor.Shard;
@@ -96,7 +96,7 @@ internal sealed partial class Replica
             first: Math.Max(mark?.LastDamagedGeneration ?? 0, used.Generation) + 1,
             lastDamaged: _quarantine.IsPending ? mark!.LastDamagedGeneration : 0);
         IsBlank = mark is not null && _engine.Flushed.Index == LogIndex.Zero;
-        _applied = new(Config.DedupeEntries);
+        _applied = new(Config.DeduplicationEntries);
         _clock = new(this, _machine);
         _consistencyCheck = new(loop, this, _machine);
         _restore = new(loop, this, _machine, _clock);
@@ -140,7 +140,7 @@ internal sealed partial class Replica
         _reads = new(loop, this, _raft, _clock);
         _snapshots = new(loop, this, _raft, descriptor.Machine, _keys);
         LeadershipTransfers = new(_loop, this, _raft);
-        _reach = _machine.TracksReachability ? new(loop, this) : null;
+        _reachability = _machine.TracksReachability ? new(loop, this) : null;
         _firstShard = new(loop, this, _raft);
         Peers = new(loop, this, _raft);
         MemberChanges = new(loop, this, _raft, _cluster, _leaderQueue, _applied, _firstShard);
@@ -350,12 +350,12 @@ internal sealed partial class Replica
         MarkDirty();
     }
 
-    /// <inheritdoc cref="ReplicaClock.PassTime"/>
+    /// <inheritdoc cref="ReplicaClock.AdvanceForTest"/>
     public bool PassTime(long until, long date)
     {
         MarkDirty();
         bool isClean = !_cleanup.IsDue;
-        return _clock.PassTime(until, date) && isClean;
+        return _clock.AdvanceForTest(until, date) && isClean;
     }
 
     /// <inheritdoc cref="SnapshotTransfers.OnOffer"/>
@@ -373,7 +373,7 @@ internal sealed partial class Replica
     public void Step(RaftMessage message, NodeId from)
     {
         if (message.To != Id) { return; }
-        if (Sleep.TryFollowLeader(message)) { return; }
+        if (Sleep.TrySleepWithLeader(message)) { return; }
         Sleep.Wake(notifiesLeader: !message.IsFromLeader);
         Members.RecordSender(message.From, from);
         Peers.RecordContact(message.From);
@@ -404,8 +404,8 @@ internal sealed partial class Replica
         _isHeartbeatDue |= beginsInterval;
         if (Quiet.IsQuiet && !beginsInterval) { _clock.Tick(isStopped: false, _raft.Commit); }
         else { TickComponents(); }
-        if (Now % AdaptTicks == 0) { _engine.TuneRecordCache(minBytes: Config.Buggify is null ? 0 : 16 * 1024); }
-        if (!IsDirty && _reach?.Tick() == true) { MarkDirty(); }
+        if (Now % CacheTuningTicks == 0) { _engine.TuneRecordCache(minBytes: Config.Buggify is null ? 0 : 16 * 1024); }
+        if (!IsDirty && _reachability?.Tick() == true) { MarkDirty(); }
         Quiet.MarkDirtyIfNeeded();
         Sleep.SleepIfIdle();
     }
@@ -436,7 +436,7 @@ internal sealed partial class Replica
     {
         if (IsTombstoned) { return; }
         if (NodeOf(_raft.Leader) == peer) { _raft.ReportLeaderUnreachable(); }
-        foreach ((ReplicaId replica, NodeId node) in Members.Places)
+        foreach ((ReplicaId replica, NodeId node) in Members.ReplicaNodes)
         {
             if (node == peer && replica != Id) { _raft.ReportUnreachable(replica); }
         }
@@ -455,7 +455,7 @@ internal sealed partial class Replica
         {
             Ready ready = _raft.TakeReady();
             if (ready.Snapshot is { } snapshot) { InstallReceivedSnapshot(snapshot, batch); }
-            if (ready.HardState is { } state) { batch.AddHardState(Shard, Gate.ToSave(state)); }
+            if (ready.HardState is { } state) { batch.AddHardState(Shard, Gate.HardStateToPersist(state)); }
             int levelBefore = _logLevel;
             foreach (LogEntry entry in ready.Entries)
             {
@@ -492,7 +492,7 @@ internal sealed partial class Replica
     private void SubmitCommands()
     {
         _admission.ReleaseHeld();
-        _reach?.Check();
+        _reachability?.Check();
         if (_raft.Role == Role.Leader && !IsHalted)
         {
             _leaderQueue.AddUnsent();
@@ -565,10 +565,10 @@ internal sealed partial class Replica
     }
 
     /// <inheritdoc cref="ReplicaReports.Status"/>
-    public ShardStatus Status() => _reports.Status(Members.Places.Count, Members.Standbys);
+    public ShardStatus Status() => _reports.Status(Members.ReplicaNodes.Count, Members.Standbys);
 
     /// <inheritdoc cref="ReplicaReports.Detail"/>
-    public ShardDetail Detail(int entries, PeerLiveness hearing) => _reports.Detail(entries, hearing);
+    public ShardDetail Detail(int entries, PeerLiveness liveness) => _reports.Detail(entries, liveness);
 
     /// <summary>Hashes the state, without the unpublished part of an entry.</summary>
     public (LogIndex Applied, ulong Hash) Hash()
@@ -690,8 +690,8 @@ internal sealed partial class Replica
         ? _isHeartbeatDue || heartbeat.ReadRound is 0 or Heartbeat.SleepRound
         : message is HeartbeatReply or RequestVote or RequestVoteReply;
 
-    /// <inheritdoc cref="ReplicaMembers.PlaceOf"/>
-    public NodeId NodeOf(ReplicaId replica) => Members.PlaceOf(replica);
+    /// <inheritdoc cref="ReplicaMembers.NodeOfReplica"/>
+    public NodeId NodeOf(ReplicaId replica) => Members.NodeOfReplica(replica);
 
     private void ReportChanges()
     {
@@ -724,7 +724,7 @@ internal sealed partial class Replica
     public void MaintainFiles()
     {
         if (_upkeep.Tick()) { _jobs.Start(); }
-        if (_reports.LastStatus is { HeldBytes: > 0 })
+        if (_reports.LastStatus is { PinnedObsoleteBytes: > 0 })
         {
             // Readers release files without notifying the replica.
             _jobs.Start();
@@ -770,7 +770,7 @@ internal sealed partial class Replica
     /// <summary>Drops the flushed entries of the log, except for a tail for slow followers.</summary>
     public void CompactLog()
     {
-        long retained = Members.Places.Count > 1 ? _loop.WriteMemory.RetainBytes : 0;
+        long retained = Members.ReplicaNodes.Count > 1 ? _loop.WriteMemory.RetainBytes : 0;
         if (Buggify("forget-log")) { retained = int.MinValue; }
         _log.Trim(LogIndex.Min(_engine.Flushed.Index, _snapshots.MaxCompactableIndex), retained);
     }

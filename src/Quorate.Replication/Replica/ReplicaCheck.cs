@@ -175,19 +175,19 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     public void Tick()
     {
         if (replica.IsBlank || replica.IsHalted) { return; }
-        if (_hashTask is { IsRunning: false }) { HashNextSlice(_hashTask); }
+        if (_hashTask is { IsRunning: false }) { HashNextPart(_hashTask); }
         if (loop.Now % loop.Config.Raft.HeartbeatTicks != 0 || replica.Leader.IsNone) { return; }
         SendReport();
         if (_wantsFirstCheck || IsDue) { ProposeCheck(); }
     }
 
-    private void HashNextSlice(HashTask task)
+    private void HashNextPart(HashTask task)
     {
         task.IsRunning = true;
         replica.Run(new FileJob(
             $"{replica.Shard} check",
-            () => task.Step(loop.Config.CheckSliceBytes),
-            failure => OnSliceHashed(task, failure)));
+            () => task.Step(loop.Config.CheckBytesPerTick),
+            failure => OnPartHashed(task, failure)));
     }
 
     private bool HasPassed(long ticks) => ticks > 0 && loop.TicksWithSkips - _lastCheckTick >= ticks;
@@ -203,7 +203,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
         replica.Propose(new HostRequest(_ => _isCheckProposed = false) { Shard = replica.Shard, Command = command });
     }
 
-    private void OnSliceHashed(HashTask task, Exception? failure)
+    private void OnPartHashed(HashTask task, Exception? failure)
     {
         task.IsRunning = false;
         if (task != _hashTask)

@@ -9,7 +9,7 @@ namespace Quorate.Replication;
 /// </summary>
 internal sealed class ReplicaQuiet(
     ShardLoop loop, Replica replica, RaftCore raft, ReplicaClock clock, ReplicaReports reports, ReplicaCleanup cleanup,
-    StoreUpkeep upkeep)
+    StoreMaintenance upkeep)
 {
     /// <summary>True if no component of the replica needs a tick before the loop's next heartbeat interval.</summary>
     public bool IsQuiet { get; private set; }

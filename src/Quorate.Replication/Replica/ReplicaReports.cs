@@ -92,7 +92,7 @@ internal sealed class ReplicaReports(
     private FollowerDetail DetailOf(FollowerProgress follower, PeerLiveness liveness)
     {
         NodeId node = replica.NodeOf(follower.Id);
-        long? silence = liveness.SilenceOf(node);
+        long? silence = liveness.MillisecondsSinceLastFrame(node);
         return new(node, follower.Match, follower.Next, follower.State, follower.InflightBytes, silence);
     }
 
@@ -109,7 +109,7 @@ internal sealed class ReplicaReports(
         {
             Vote = raftStatus.Vote,
             LeaderChanges = _leaderChanges,
-            HeldBytes = engine.ObsoleteBytes,
+            PinnedObsoleteBytes = engine.ObsoleteBytes,
             DeadBytes = engine.DeadValueBytes,
             Checks = check.Counts,
             ScrubbedBytes = replica.ScrubbedBytes,
@@ -119,9 +119,9 @@ internal sealed class ReplicaReports(
             Transactions = replica.Transactions,
             Revision = replica.IsBlank ? 0 : replica.Revision,
             WritePressure = replica.Pressure,
-            DebtBytes = engine.CompactionDebtBytes,
+            CompactionDebtBytes = engine.CompactionDebtBytes,
             FlushedBytes = engine.FlushedBytes,
-            MergedBytes = engine.CompactedBytes,
+            CompactedBytes = engine.CompactedBytes,
             Learners = [.. raftStatus.Membership.All.Where(member => !replica.Members.IsFullMember(member)).Select(
                 replica.NodeOf)],
             Standbys = [.. standbys.Select(replica.NodeOf)],
@@ -132,6 +132,7 @@ internal sealed class ReplicaReports(
     // last index cannot change unless the size changes.
     private readonly record struct StatusKey(
         Role Role, Term Term, ReplicaId Vote, ReplicaId Leader, LogIndex Commit, long LogBytes, LogIndex Applied,
-        Membership Membership, long DiskBytes, long HeldBytes, long LeaderChanges, int ReplicaCount, int Pressure,
-        long MergedBytes, CheckCounts Checks, long ScrubbedBytes, long ScrubDamage, bool IsDamaged);
+        Membership Membership, long DiskBytes, long PinnedObsoleteBytes, long LeaderChanges, int ReplicaCount,
+        int Pressure,
+        long CompactedBytes, CheckCounts Checks, long ScrubbedBytes, long ScrubDamage, bool IsDamaged);
 }

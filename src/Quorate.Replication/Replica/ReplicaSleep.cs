@@ -16,7 +16,7 @@ internal sealed class ReplicaSleep(
     // replica fell asleep. Invariant: the shard's clock counts the ticks since then exactly once, when the replica
     // wakes.
     private long _sleepStartTick;
-    private long _sleepStartAge;
+    private long _sleepStartTickWithSkips;
 
     // The tick at which the replica fell asleep, or last checked whether it must wake. A sleeping leader wakes if a
     // member becomes reachable again after this tick.
@@ -24,7 +24,7 @@ internal sealed class ReplicaSleep(
 
     // The ShardLoop.TicksWithSkips at which the replica next tries to release memory. Invariant: the value is
     // long.MaxValue only if everything is flushed and the log was dropped during this sleep.
-    private long _nextReleaseAge;
+    private long _nextReleaseTickWithSkips;
 
     /// <summary>True while the replica gets no ticks.</summary>
     public bool IsAsleep { get; private set; }
@@ -77,7 +77,7 @@ internal sealed class ReplicaSleep(
     /// <summary>
     /// Returns true if the message is the leader's sleep announcement, and this replica goes to sleep too.
     /// </summary>
-    public bool TryFollowLeader(RaftMessage message)
+    public bool TrySleepWithLeader(RaftMessage message)
     {
         if (message is not Heartbeat { ReadRound: Heartbeat.SleepRound } announcement) { return false; }
         if (replica.IsTombstoned) { return false; }
@@ -117,7 +117,7 @@ internal sealed class ReplicaSleep(
             : !replica.Peers.IsNodeReachable(raft.Leader);
         _checkedTick = loop.Now;
         if (!isDue) { return; }
-        if (raft.Role != Role.Leader) { Probes.WokenBySilence.Hit(); }
+        if (raft.Role != Role.Leader) { Probes.WokenByLeaderTimeout.Hit(); }
         Wake();
     }
 
@@ -138,8 +138,8 @@ internal sealed class ReplicaSleep(
         Invariant.Holds(!IsAsleep, $"{replica.Shard} has slept since tick {_sleepStartTick}");
         IsAsleep = true;
         _sleepStartTick = _checkedTick = loop.Now;
-        _sleepStartAge = loop.TicksWithSkips;
-        _nextReleaseAge = loop.TicksWithSkips + loop.Config.IdleCloseTicks;
+        _sleepStartTickWithSkips = loop.TicksWithSkips;
+        _nextReleaseTickWithSkips = loop.TicksWithSkips + loop.Config.IdleCloseTicks;
         loop.Sleep.AddKeepalivePeers(replica);
         Probes.FellAsleep.Hit();
     }
@@ -148,7 +148,7 @@ internal sealed class ReplicaSleep(
     {
         foreach (NodeId member in replica.Members.Nodes)
         {
-            if (loop.Liveness.HasReturnedSince(member, _checkedTick)) { return true; }
+            if (loop.Liveness.HasBecomeLiveSince(member, _checkedTick)) { return true; }
         }
 
         return false;
@@ -156,15 +156,15 @@ internal sealed class ReplicaSleep(
 
     private bool IsMemoryReleaseDue()
     {
-        if (loop.TicksWithSkips - _sleepStartAge < loop.Config.IdleCloseTicks) { return false; }
-        return loop.TicksWithSkips >= _nextReleaseAge || !replica.Engine.IsIdle;
+        if (loop.TicksWithSkips - _sleepStartTickWithSkips < loop.Config.IdleCloseTicks) { return false; }
+        return loop.TicksWithSkips >= _nextReleaseTickWithSkips || !replica.Engine.IsIdle;
     }
 
     // Releases the memory whose contents can be read from disk again. Data that only memory and the log hold is flushed
     // some time later.
     private void ReleaseMemory()
     {
-        _nextReleaseAge = loop.TicksWithSkips + loop.Config.IdleCloseTicks;
+        _nextReleaseTickWithSkips = loop.TicksWithSkips + loop.Config.IdleCloseTicks;
         if (replica.Engine.Flushed.Index != replica.Applied) { QueueFlushIfDue(); }
         else if (CanDropLog()) { DropLog(); }
         replica.ReleaseBuffers();
@@ -174,7 +174,10 @@ internal sealed class ReplicaSleep(
     private void QueueFlushIfDue()
     {
         if (replica.IsTombstoned) { return; }
-        if (loop.TicksWithSkips - _sleepStartAge >= loop.Config.FlushAsleepTicks) { loop.Sleep.EnqueueFlush(replica); }
+        if (loop.TicksWithSkips - _sleepStartTickWithSkips >= loop.Config.FlushAsleepTicks)
+        {
+            loop.Sleep.EnqueueFlush(replica);
+        }
     }
 
     // A member that is unreachable or has just returned may lack entries, and would need a snapshot without the log.
@@ -195,7 +198,7 @@ internal sealed class ReplicaSleep(
 
     private void DropLog()
     {
-        _nextReleaseAge = long.MaxValue;
+        _nextReleaseTickWithSkips = long.MaxValue;
         long before = raft.LogBytes;
         log.DropAll();
         if (raft.LogBytes == before) { return; }

@@ -68,7 +68,7 @@ public sealed record RestoreState(RestoreStage Stage, ulong Id, ulong Source)
         var state = new RestoreState((RestoreStage)reader.U8(), reader.U64(), reader.U64())
         {
             Batches = reader.VarUInt(),
-            PartialBytes = reader.Count(int.MaxValue),
+            PartialBytes = reader.ReadCount(int.MaxValue),
             SealedAt = new(reader.VarUInt()),
             Point = new(reader.VarInt(), reader.VarInt(), reader.VarInt()),
             KeptUsers = reader.Bool(),

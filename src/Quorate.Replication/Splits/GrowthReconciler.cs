@@ -33,7 +33,7 @@ internal sealed class GrowthReconciler(NodeCore node)
                 candidate => candidate.TargetShardCount > 0 || NeedsAllMembers(candidate))];
         }
 
-        if (_growing.Length + _converting.Count > 0) { node.RunInControlTurn(Advance); }
+        if (_growing.Length + _converting.Count > 0) { node.RunWithLoopsPaused(Advance); }
     }
 
     // True if the first shard of a sharded keyspace has yet to be placed on all members. Until the first split has made
@@ -68,7 +68,7 @@ internal sealed class GrowthReconciler(NodeCore node)
     {
         if (NeedsAllMembers(keyspace)) { return IsReclaimFinished(firstReplica) ? GrowthStep.PlaceEverywhere : null; }
         if (keyspace.Shards.Count() >= keyspace.TargetShardCount) { return GrowthStep.Advance; }
-        if (firstReplica.Splits.IsIndivisible) { return GrowthStep.Abandon; }
+        if (firstReplica.Splits.IsUnsplittable) { return GrowthStep.Abandon; }
         bool mayContinue =
             node.GetPlacementReport() is not { } report || GrowthRules.BlockingReason(report, keyspace) is null;
         if (keyspace.DataRole.IsOnlyDataShard)

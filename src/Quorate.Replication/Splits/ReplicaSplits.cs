@@ -28,7 +28,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
     private long _nextConversionTick;
 
     // The tick at which the state machine last reported that the shard cannot be split; null if the shard can be split.
-    private long? _foundIndivisibleTick;
+    private long? _foundUnsplittableTick;
 
     /// <summary>The child of the last split that was made or rejected.</summary>
     public ShardId LastChild => _lastDecision?.Child ?? default;
@@ -44,7 +44,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         && loop.Keyspaces.Find(replica.Shard)?.SplitThatCreated(split.Child) is { Stage: SplitStage.Begun };
 
     /// <summary>True if a recent step found that the state machine cannot be split. This is not replicated.</summary>
-    public bool IsIndivisible => loop.Now - _foundIndivisibleTick <= loop.Config.Raft.ElectionTicks;
+    public bool IsUnsplittable => loop.Now - _foundUnsplittableTick <= loop.Config.Raft.ElectionTicks;
 
     private StorageEngine Engine => replica.Engine;
 
@@ -175,7 +175,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
         {
             case SplitStepKind.Prepare:
                 splitter.PrepareSplit(step.Slot, entry, Engine);
-                replica.FlushAfterSlice(); // The split itself then has little left to flush.
+                replica.FlushAfterPublish(); // The split itself then has little left to flush.
                 break;
             case SplitStepKind.Split when CanDecide(step.Child):
                 ApplySplit(step, splitter, entry);
@@ -216,8 +216,8 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
 
     private bool MaySplit(ISplitMachine splitter)
     {
-        _foundIndivisibleTick = splitter.IsSplittable(Engine) ? null : loop.Now;
-        return _foundIndivisibleTick is null;
+        _foundUnsplittableTick = splitter.IsSplittable(Engine) ? null : loop.Now;
+        return _foundUnsplittableTick is null;
     }
 
     private void ApplyConversion(ISplitMachine splitter, in CommittedCommand entry)
@@ -265,7 +265,7 @@ internal sealed class ReplicaSplits(ShardLoop loop, Replica replica, IStateMachi
 
         machine.Open(Engine);
         replica.ResetObsoleteCount();
-        replica.FlushAfterSlice();
+        replica.FlushAfterPublish();
     }
 
     private void Trim(ShardSplit split, ISplitMachine splitter)

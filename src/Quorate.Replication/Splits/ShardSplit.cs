@@ -29,7 +29,7 @@ internal sealed record ShardSplit(SplitState State, ShardId Child, int FirstSlot
         var reader = new ByteReader(record);
         byte format = reader.U8();
         var split = new ShardSplit(
-            (SplitState)reader.U8(), new(reader.VarUInt()), reader.Count(SlotRange.Count), new(new(reader.VarUInt()), new(reader.VarUInt())), new(reader.U64()), (long)reader.VarUInt());
+            (SplitState)reader.U8(), new(reader.VarUInt()), reader.ReadCount(SlotRange.Count), new(new(reader.VarUInt()), new(reader.VarUInt())), new(reader.U64()), (long)reader.VarUInt());
         Invariant.Holds(reader.AtEnd && format == Format, $"a split of {record.Length} bytes, format {format}");
         return split;
     }

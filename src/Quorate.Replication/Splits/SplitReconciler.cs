@@ -32,7 +32,7 @@ internal sealed class SplitReconciler(NodeCore node)
         }
 
         if (_splits.IsEmpty) { _leaderlessIntervals = 0; }
-        else { node.RunInControlTurn(Advance); }
+        else { node.RunWithLoopsPaused(Advance); }
     }
 
     // After a takeover by the standby region, the map may show a split as finished that the parent has yet to apply.

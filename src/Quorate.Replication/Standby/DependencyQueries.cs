@@ -7,16 +7,16 @@ namespace Quorate.Replication;
 /// </summary>
 internal readonly record struct DependencyQuery(ShardId Shard, ShardDependency Fact)
 {
-    private static readonly LogIndex Unreachable = new(ulong.MaxValue);
+    private static readonly LogIndex UnreachableIndex = new(ulong.MaxValue);
 
     /// <summary>
     /// True if a replica can confirm the query only by completing a ReadIndex round that began after the query arrived.
     /// </summary>
-    public bool NeedsRead => Fact.Applied == Unreachable;
+    public bool NeedsRead => Fact.Applied == UnreachableIndex;
 
     /// <summary>Asks whether the replicas have caught up. The session and the time make the query unique.</summary>
     public static DependencyQuery CaughtUp(ShardId shard, ulong session, long time) =>
-        new(shard, new(Unreachable, Driver: session, Sequence: unchecked((ulong)time)));
+        new(shard, new(UnreachableIndex, Driver: session, Sequence: unchecked((ulong)time)));
 }
 
 /// <summary>
@@ -123,13 +123,13 @@ internal sealed class DependencyQueries(NodeCore node)
         foreach (ShardId shard in overdue) { node.RenewReadProof(shard); }
     }
 
-    private void CountConfirmation(NodeId witness, DependencyQuery query, SentQuery sent)
+    private void CountConfirmation(NodeId confirmingMember, DependencyQuery query, SentQuery sent)
     {
         // In a takeover one confirmation suffices: only survivors answer, and the shard continues from their most
         // up-to-date replica.
         int needed = node.View.IsSealing ? 1 : node.Standby.Layout.OverlapQuorumOf(query.Shard);
-        sent.Witnesses.Add(witness);
-        if (sent.Witnesses.Count < needed) { return; }
+        sent.ConfirmedBy.Add(confirmingMember);
+        if (sent.ConfirmedBy.Count < needed) { return; }
         _sent.Remove(query);
         foreach (ShardId requester in sent.Requesters)
         {
@@ -163,7 +163,7 @@ internal sealed class DependencyQueries(NodeCore node)
     {
         public SortedSet<ShardId> Requesters { get; } = [];
 
-        public SortedSet<NodeId> Witnesses { get; } = [];
+        public SortedSet<NodeId> ConfirmedBy { get; } = [];
 
         public LogIndex DeniedAt { get; set; }
 

@@ -30,10 +30,10 @@ internal sealed class RemoteDependencies(ShardLoop loop, Replica replica) : ISta
     }
 
     /// <inheritdoc/>
-    public bool IsSatisfied(ShardId shard, ShardDependency fact)
+    public bool IsSatisfied(ShardId shard, ShardDependency dependency)
     {
         if (!IsRemote(shard)) { return true; }
-        var query = new DependencyQuery(shard, fact);
+        var query = new DependencyQuery(shard, dependency);
         if (!_queries.TryGetValue(query, out var state)) { _unsent.Add(query); }
         _queries[query] = (LogIndex.Max(state.NeededBy, Entry), state.IsConfirmed);
         return true;

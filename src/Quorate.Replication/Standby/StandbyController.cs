@@ -87,7 +87,7 @@ internal sealed class StandbyController(NodeCore node)
     {
         if (node.IsStopping || node.Now % Math.Max(1, node.Config.Raft.ElectionTicks / 2) != 0) { return; }
         Queries.Tick();
-        if (_file.State != StandbyState.None || node.Map.IsStandby(Self)) { node.RunInControlTurn(Check); }
+        if (_file.State != StandbyState.None || node.Map.IsStandby(Self)) { node.RunWithLoopsPaused(Check); }
         else if (node.Config.Placement is { IsStandby: true }) { Register(); }
     }
 
@@ -95,7 +95,7 @@ internal sealed class StandbyController(NodeCore node)
     public void RecordBlocked(ShardId shard) => _waiting.Add(shard);
 
     /// <summary>Retries the waiting gates and queries, because a replica has applied more entries.</summary>
-    public void ReopenGates()
+    public void RetryBlockedGates()
     {
         Queries.RetryReplies();
         while (_waiting.Count > 0)
@@ -266,8 +266,8 @@ internal sealed class StandbyController(NodeCore node)
     private bool HasBegunSplit() =>
         node.Keyspaces.All.Any(static keyspace => keyspace.ActiveSplit is { Stage: SplitStage.Begun });
 
-    private bool HasClusterRole(ReplicaRole part) =>
-        node.Map.Members.Any(member => member.Node == Self && member.Role == part);
+    private bool HasClusterRole(ReplicaRole role) =>
+        node.Map.Members.Any(member => member.Node == Self && member.Role == role);
 
     // The region is switched to distributing shards before this member registers, so that the member is not assigned
     // every shard.
@@ -294,21 +294,21 @@ internal sealed class StandbyController(NodeCore node)
             // Stay sealed until the recovery ends, because the planner recognizes a takeover by that state. The planner
             // would otherwise count the child of an unfinished split as lost.
             if (_file.State == StandbyState.Sealed && (MapListsLostMember() || HasBegunSplit())) { return; }
-            bool isLeftOut = _file.State == StandbyState.Sealed && mapReplica.Peers.HasLeaderContact;
+            bool wasNotPromoted = _file.State == StandbyState.Sealed && mapReplica.Peers.HasLeaderContact;
             if (HasClusterRole(ReplicaRole.Voter)) { SaveState(default); }
-            else if (_file.State == StandbyState.None || isLeftOut) { SaveState(new(StandbyState.CatchingUp)); }
+            else if (_file.State == StandbyState.None || wasNotPromoted) { SaveState(new(StandbyState.CatchingUp)); }
         }
 
         if (_file.State is StandbyState.None or StandbyState.Sealed || _pendingTruncations > 0) { return; }
         if (node.Map.IsStandby(Self)) { Register(); }
         ShardId[] shards = Shards;
         bool isWaiting = Replicas.Any(static replica => replica.Gate.IsOverdue || replica.Gate.DelaysSnapshot);
-        MeasureLag(shards, readsAll: !Verify(shards) || isWaiting);
+        MeasureLag(shards, refreshesAll: !Verify(shards) || isWaiting);
     }
 
     // Measures the lag. A completed ReadIndex round proves that the replica has every write from before the round
     // began.
-    private void MeasureLag(ShardId[] shards, bool readsAll)
+    private void MeasureLag(ShardId[] shards, bool refreshesAll)
     {
         long now = node.Milliseconds;
         long defaultFreshAt =
@@ -330,11 +330,11 @@ internal sealed class StandbyController(NodeCore node)
             // A leader wakes its replicas before it writes, so a sleeping replica is up to date as of the last frame
             // from the leader's node.
             long? provenAt = replica.IsAsleep
-                ? now - node.SystemLoop.Liveness.SilenceOf(replica.NodeOf(replica.Leader))
+                ? now - node.SystemLoop.Liveness.MillisecondsSinceLastFrame(replica.NodeOf(replica.Leader))
                 : replica.LastServedRound?.RequestedAt;
             freshAt = Math.Max(freshAt, provenAt ?? Never);
             next[shard] = (freshAt, replica.Applied);
-            if (readsAll || (!replica.IsAsleep && (replica.Applied != applied || freshAt < now - IdleTime)))
+            if (refreshesAll || (!replica.IsAsleep && (replica.Applied != applied || freshAt < now - IdleTime)))
             {
                 replica.RefreshReadProof();
             }
@@ -342,7 +342,7 @@ internal sealed class StandbyController(NodeCore node)
 
         _freshness = next;
         _freshAt = next.Where(
-            entry => !IsDistributed || entry.Key == ShardId.Cluster || Layout.IsEstablishedOn(Self, entry.Key))
+            entry => !IsDistributed || entry.Key == ShardId.Cluster || Layout.HasStableAssignment(Self, entry.Key))
             .Min(static entry => entry.Value.FreshAt);
     }
 

@@ -121,7 +121,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     /// Returns the hard state to persist. A restart applies all entries up to the persisted commit index, so that index
     /// is capped below any entry that waits for chunks.
     /// </summary>
-    public HardState ToSave(HardState state)
+    public HardState HardStateToPersist(HardState state)
     {
         if (!AwaitsChunks) { return state; }
         LogIndex released = LogIndex.Max(MaxSavableCommit, LogIndex.Max(_savedCommit, replica.Engine.Applied.Index));
@@ -266,12 +266,12 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
     }
 
     /// <inheritdoc/>
-    public bool IsSatisfied(ShardId shard, ShardDependency fact)
+    public bool IsSatisfied(ShardId shard, ShardDependency dependency)
     {
         if (shard == replica.Shard || loop.Keyspaces.IsDeleted(shard)) { return true; }
         if (_remote.IsRemote(shard))
         {
-            PendingQuery = _remote.IsConfirmed(new(shard, fact)) ? null : new(shard, fact);
+            PendingQuery = _remote.IsConfirmed(new(shard, dependency)) ? null : new(shard, dependency);
             return PendingQuery is null;
         }
 
@@ -281,7 +281,7 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
         // never come: a recovery has lost it, or an operator has overridden it.
         bool isWaiting = committed.Peek().Index <= _wait.Through;
         return (isWaiting && other.LastServedRound?.RequestedAt > _wait.Since + Timeout)
-            || other.Gate.HasApplied(fact, out _);
+            || other.Gate.HasApplied(dependency, out _);
     }
 
     /// <summary>

@@ -54,7 +54,8 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
         IEnumerable<PlacementStep> drops =
             from shard in shards.Where(shard => HasSurplus(shard) && MayChange(shard.Shard))
             from host in PlanDraft.HostsOf(shard)
-            where (IsLostOrFull(host) || draft.DiskPercentOf(host) > limits.FullPercent) && MayDrop(shard, host)
+            where (IsLostOrRefusesWrites(host) || draft.DiskPercentOf(host) > limits.FullPercent)
+                && MayDrop(shard, host)
             select new PlacementStep(
                 PlacementReason.Surplus, shard.Shard, shard.DesiredAt, NodeId.None, host, draft.SizeOf(shard));
         List<PlacementStep> steps = [.. drops];
@@ -67,7 +68,7 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
                 if (MayDrop(shard, step.From)) { steps.Add(step); }
             }
             else if (StageOf(shard, step.From) == StandbyReplicaStage.Empty) { steps.Add(step); }
-            else if (step.Reason != PlacementReason.FullDisk || IsLostOrFull(step.From)
+            else if (step.Reason != PlacementReason.FullDisk || IsLostOrRefusesWrites(step.From)
                 || !shards.Any(other => HasSurplus(other) && other.DesiredOn(step.From) is not null))
             {
                 steps.Add(step with { From = NodeId.None });
@@ -127,11 +128,13 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
             [.. _layout.AssignedMembersOf(shard.Shard).Select(
                 host => shard.DesiredOn(host)!.Value with { Role = ReplicaRole.Voter })];
         int factor = _layout.ReplicationFactorOf(shard.Shard);
-        bool isCopying = desired.Length != factor && desired is [_, .., var newest] && !IsLostOrFull(newest.Node)
+        bool isCopying = desired.Length != factor && desired is [_, .., var newest]
+            && !IsLostOrRefusesWrites(newest.Node)
             && StageOf(shard, newest.Node) < StandbyReplicaStage.HasData;
         bool mustWait = !MayChange(shard.Shard) || (desired.Length > factor
             && desired.Any(
-                host => !IsLostOrFull(host.Node) && StageOf(shard, host.Node) != StandbyReplicaStage.CaughtUp));
+                host =>
+                    !IsLostOrRefusesWrites(host.Node) && StageOf(shard, host.Node) != StandbyReplicaStage.CaughtUp));
         return shard with
         {
             Desired = desired,
@@ -150,12 +153,14 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
     {
         NodeId[] others = [.. PlanDraft.HostsOf(shard).Where(other => other != host)];
         return others.Count(other => StageOf(shard, other) == StandbyReplicaStage.CaughtUp) >= shard.ReplicationFactor
-            || (IsLostOrFull(host) && others.Length >= shard.ReplicationFactor
-                && others.Any(other => !IsLostOrFull(other))
-                && others.All(other => IsLostOrFull(other) || StageOf(shard, other) >= StandbyReplicaStage.HasData));
+            || (IsLostOrRefusesWrites(host) && others.Length >= shard.ReplicationFactor
+                && others.Any(other => !IsLostOrRefusesWrites(other))
+                && others.All(
+                    other => IsLostOrRefusesWrites(other) || StageOf(shard, other) >= StandbyReplicaStage.HasData));
     }
 
-    private bool IsLostOrFull(NodeId member) => _members[member] is { IsLost: true } or { RefusesWrites: true };
+    private bool IsLostOrRefusesWrites(NodeId member) =>
+        _members[member] is { IsLost: true } or { RefusesWrites: true };
 
     // Only a report about the current version of the shard's placement can justify a drop.
     private StandbyReplicaStage StageOf(ShardPlacements shard, NodeId member) =>

@@ -31,7 +31,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     private long? _termStartTime;
 
     private (Term Term, long Missed) _lastProposal;
-    private (LogIndex End, long Since) _backlog; // The entries up to End had been committed by the tick Since.
+    private (LogIndex End, long Since) _applyBacklog; // The entries up to End had been committed by the tick Since.
     private LogIndex _timerIndex;
     private bool _isTimerDue;
 
@@ -57,7 +57,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     /// </summary>
     public long Outage => !machine.CountsOutages || replica.Loop.Level < FeatureLevel.CountedOutages ? 0
         : _lastProposal.Term != replica.Term ? (replica.Loop.Host.IsSkipping ? 0 : long.MaxValue)
-        : Missed - _lastProposal.Missed is > MinOutage and long pause ? pause
+        : MissedMilliseconds - _lastProposal.Missed is > MinOutage and long pause ? pause
         : 0;
 
     /// <summary>
@@ -70,7 +70,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
     private int TickMilliseconds => replica.Config.TickMilliseconds;
 
     // Grows by the monotonic time during which the loop gets no ticks.
-    private long Missed => replica.Loop.Milliseconds - (replica.Now * TickMilliseconds);
+    private long MissedMilliseconds => replica.Loop.Milliseconds - (replica.Now * TickMilliseconds);
 
     /// <summary>Sets the time as of the last applied entry.</summary>
     public void Set(long time)
@@ -104,7 +104,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         (isConfirmed && LastStamp.UnixMilliseconds - now > MaxStampLead ? default : LastStamp).Advance(now);
 
     /// <summary>Advances the clock for a test; see <see cref="NodeCore.AdvanceClock"/>.</summary>
-    public bool PassTime(long until, long date)
+    public bool AdvanceForTest(long until, long date)
     {
         if (LeaderTime is not { } clock) { return false; }
         if (clock < until) { _leaderTicks += (until - clock + TickMilliseconds - 1) / TickMilliseconds; }
@@ -154,7 +154,7 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
             _leaderTerm == replica.Term && _recordedTicks >= 0 && _recordedTicks <= Math.Max(0, _leaderTicks),
             $"term {replica.Term} has recorded {_recordedTicks} of the {_leaderTicks} ticks of term {_leaderTerm}");
         LastStamp = stamp;
-        _lastProposal = (replica.Term, Missed);
+        _lastProposal = (replica.Term, MissedMilliseconds);
         _recordedTicks = Math.Max(0, _leaderTicks);
         if (!withTimer) { return; }
         if (WantsEntry) { _timerIndex = index; }
@@ -186,8 +186,12 @@ internal sealed class ReplicaClock(Replica replica, IStateMachine machine)
         // Unless the state machine counts outages, the clock stops while the replica is slow to apply committed
         // entries, because a client renews a lease only after its last renewal was answered, and that answer waits for
         // the earlier entries. The commit index decreases when a standby takeover drops entries.
-        if (replica.Applied >= _backlog.End || commit < _backlog.End) { _backlog = (commit, replica.Now); }
-        bool isBehind = replica.Now - _backlog.Since > replica.Config.Raft.ElectionTicks / 2;
+        if (replica.Applied >= _applyBacklog.End || commit < _applyBacklog.End)
+        {
+            _applyBacklog = (commit, replica.Now);
+        }
+
+        bool isBehind = replica.Now - _applyBacklog.Since > replica.Config.Raft.ElectionTicks / 2;
         if (!isBehind || machine.CountsOutages) { _leaderTicks++; }
         if (machine.NextDeadline is not { } deadline || LeaderTime is not { } clock) { return; }
         if (replica.Applied < _timerIndex) { return; }

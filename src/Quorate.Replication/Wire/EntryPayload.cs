@@ -91,9 +91,9 @@ internal static class EntryPayload
             Stamp = new(_reader.U64());
             Elapsed = (long)_reader.VarUInt();
             TimerTime = (long)_reader.VarUInt();
-            Level = version >= Version ? _reader.Count(int.MaxValue) : FeatureLevel.First;
+            Level = version >= Version ? _reader.ReadCount(int.MaxValue) : FeatureLevel.First;
             Outage = version == VersionWithOutage ? (long)_reader.VarUInt() : 0;
-            Remaining = _reader.Count(payload.Length);
+            Remaining = _reader.ReadCount(payload.Length);
             Invariant.Holds(
                 !_reader.Failed && IsKnownVersion(version) && Level <= FeatureLevel.Newest,
                 $"entry of {payload.Length} bytes, version {version}, level {Level}; this build knows levels up to {FeatureLevel.Newest}: use the newer one");

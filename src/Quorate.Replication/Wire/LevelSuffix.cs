@@ -25,7 +25,7 @@ public static class LevelSuffix
     {
         level = FeatureLevel.First;
         if (message.AtEnd) { return true; }
-        level = message.Count(FeatureLevel.Newest);
+        level = message.ReadCount(FeatureLevel.Newest);
         return message.AtEnd && level >= FeatureLevel.OrderedLevels;
     }
 }

@@ -166,15 +166,15 @@ internal static class PeerFrame
     }
 
     public static void AddDependencyQuery(
-        ByteWriter frame, QueryMessageType step, DependencyQuery question, LogIndex applied)
+        ByteWriter frame, QueryMessageType type, DependencyQuery query, LogIndex applied)
     {
         int start = BeginItem(frame, PeerItem.Question);
-        frame.U8((byte)step);
-        frame.VarUInt(question.Shard.Value);
-        frame.U64(question.Fact.Applied.Value);
-        frame.U8(question.Fact.Step);
-        frame.U64(question.Fact.Driver);
-        frame.U64(question.Fact.Sequence);
+        frame.U8((byte)type);
+        frame.VarUInt(query.Shard.Value);
+        frame.U64(query.Fact.Applied.Value);
+        frame.U8(query.Fact.Step);
+        frame.U64(query.Fact.Driver);
+        frame.U64(query.Fact.Sequence);
         frame.VarUInt(applied.Value);
         EndItem(frame, start);
     }
@@ -183,7 +183,7 @@ internal static class PeerFrame
         ReadOnlySpan<byte> body)
     {
         var reader = new ByteReader(body);
-        var step = (QueryMessageType)reader.Count((int)QueryMessageType.NotYet);
+        var step = (QueryMessageType)reader.ReadCount((int)QueryMessageType.NotYet);
         var question =
             new DependencyQuery(new(reader.VarUInt()), new(new(reader.U64()), reader.U8(), reader.U64(), reader.U64()));
         var applied = new LogIndex(reader.VarUInt());
@@ -208,10 +208,10 @@ internal static class PeerFrame
     {
         var reader = new ByteReader(body);
         Dictionary<ShardId, StandbyReplicaStatus> replicas = [];
-        for (int remaining = reader.Count(reader.Remaining); remaining > 0; remaining--)
+        for (int remaining = reader.ReadCount(reader.Remaining); remaining > 0; remaining--)
         {
             replicas[new(reader.VarUInt())] =
-                new(new(reader.VarUInt()), (StandbyReplicaStage)reader.Count((int)StandbyReplicaStage.CaughtUp));
+                new(new(reader.VarUInt()), (StandbyReplicaStage)reader.ReadCount((int)StandbyReplicaStage.CaughtUp));
         }
 
         return reader.AtEnd ? replicas : null;
@@ -267,14 +267,14 @@ internal static class PeerFrame
         return reader.AtEnd;
     }
 
-    public static void AddClockQuestion(ByteWriter frame, long monotonic)
+    public static void AddClockPoll(ByteWriter frame, long monotonic)
     {
         int start = BeginItem(frame, PeerItem.ClockQuestion);
         frame.VarInt(monotonic);
         EndItem(frame, start);
     }
 
-    public static bool TryReadClockQuestion(ReadOnlySpan<byte> body, out long monotonic)
+    public static bool TryReadClockPoll(ReadOnlySpan<byte> body, out long monotonic)
     {
         var reader = new ByteReader(body);
         monotonic = reader.VarInt();
@@ -358,7 +358,7 @@ internal static class PeerFrame
         ReadOnlyMemory<byte> body, ref ByteReader reader, bool withOrder, List<QueuedCommand> commands, out int level)
     {
         level = FeatureLevel.First;
-        int count = reader.Count(reader.Remaining);
+        int count = reader.ReadCount(reader.Remaining);
         for (int i = 0; i < count && !reader.Failed; i++)
         {
             ulong session = reader.U64();
@@ -387,7 +387,7 @@ internal static class PeerFrame
     {
         var reader = new ByteReader(body);
         shard = new(reader.VarUInt());
-        int count = reader.Count(reader.Remaining);
+        int count = reader.ReadCount(reader.Remaining);
         for (int i = 0; i < count; i++) { sequences.Add(reader.VarUInt()); }
         return reader.AtEnd;
     }
@@ -419,13 +419,13 @@ internal static class PeerFrame
         var reader = new ByteReader(body);
         offer = null;
         var shard = new ShardId(reader.VarUInt());
-        int machine = reader.Count(int.MaxValue);
+        int machine = reader.ReadCount(int.MaxValue);
         var from = new ReplicaId(reader.U64());
         var to = new ReplicaId(reader.U64());
         var term = new Term(reader.VarUInt());
         ulong stream = reader.U64();
         var position = new LogPosition(new(reader.VarUInt()), new(reader.VarUInt()));
-        int count = reader.Count(Math.Min(MaxFiles, reader.Remaining));
+        int count = reader.ReadCount(Math.Min(MaxFiles, reader.Remaining));
         ImmutableArray<(string, long)>.Builder files = ImmutableArray.CreateBuilder<(string, long)>();
         for (int i = 0; i < count && !reader.Failed; i++)
         {

@@ -95,7 +95,7 @@ public sealed class JwtKey : IDisposable
 
     private static AsymmetricAlgorithm Read(string method, byte[] file, string name)
     {
-        string pem = TextFileDecoder.ToPem(file);
+        string pem = TextFileDecoder.DecodePem(file);
         bool isCurve = method[0] == 'E';
         try
         {

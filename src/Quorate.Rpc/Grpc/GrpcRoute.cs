@@ -164,7 +164,7 @@ internal sealed class UnaryRoute(
     public void End(Http2Stream stream, GrpcStatus status, long start, CallSubject subject)
     {
         TimeSpan took = Meter.End(status, start);
-        if (took >= RequestTimes.Slow || status != GrpcStatus.OK) { NoteSlow(stream, status, took, subject); }
+        if (took >= RequestTimes.SlowThreshold || status != GrpcStatus.OK) { NoteSlow(stream, status, took, subject); }
         if (Meters.Slow.Traces is not null) { Trace(stream, status, start, took, subject); }
         stream.Connection.Release(stream);
     }
@@ -172,7 +172,7 @@ internal sealed class UnaryRoute(
     // A client that goes away, or waits for what others do, is no news.
     private void NoteSlow(Http2Stream stream, GrpcStatus status, TimeSpan took, CallSubject subject)
     {
-        bool isNews = status switch { GrpcStatus.OK => !Meter.Waits, GrpcStatus.Canceled => took >= RequestTimes.Slow && !Meter.Waits, _ => true };
+        bool isNews = status switch { GrpcStatus.OK => !Meter.Waits, GrpcStatus.Canceled => took >= RequestTimes.SlowThreshold && !Meter.Waits, _ => true };
         if (isNews && Meters.Slow.TryEnter()) { Meters.Slow.Recent.Add(Describe(stream, status, took, subject)); }
     }
 

@@ -187,7 +187,7 @@ internal sealed class KeyspaceDoors : IHttp2Server, IAsyncDisposable
         if (_options.Node.Keyspaces.Find(name) is not { } keyspace)
         {
             error = !_options.Node.CanServe(_options.Node.ShardForUnknownKeyspace()) ? RpcErrors.KeyspaceNotHere
-                : _options.Node.Keyspaces.FindAny(name) is null ? RpcErrors.KeyspaceNotFound
+                : _options.Node.Keyspaces.FindIncludingRestoring(name) is null ? RpcErrors.KeyspaceNotFound
                 : RpcErrors.Restoring;
             return null;
         }

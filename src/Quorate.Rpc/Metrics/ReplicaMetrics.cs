@@ -13,7 +13,7 @@ internal sealed class ReplicaMetrics
         ("quorate_applied_entries_total", "Log entries that the replicas have applied or received in snapshots.",
             static one => (long)one.Applied.Value),
         ("quorate_flushed_bytes_total", "Bytes written by memtable flushes.", static one => one.FlushedBytes),
-        ("quorate_merged_bytes_total", "Bytes written by LSM compactions.", static one => one.MergedBytes),
+        ("quorate_merged_bytes_total", "Bytes written by LSM compactions.", static one => one.CompactedBytes),
         ("quorate_scrub_bytes_total", "Bytes of table files that the background scrub has verified.",
             static one => one.ScrubbedBytes),
         ("quorate_scrub_damage_total", "Table files that the background scrub found damaged.",
@@ -52,7 +52,7 @@ internal sealed class ReplicaMetrics
                 pressure);
             page.One(
                 "quorate_merge_debt_bytes", "gauge", "Bytes that are pending LSM compaction.",
-                replicas.Sum(static one => one.DebtBytes));
+                replicas.Sum(static one => one.CompactionDebtBytes));
             if (only is not null) { return; }
             page.One(
                 "quorate_member_write_pressure", "gauge",

@@ -30,10 +30,10 @@ internal sealed class StoreMetrics(RpcServerOptions options)
         Each("quota_bytes", "gauge", "The keyspace's quota. 0 means none.", row => QuotaOf(row.Keyspace));
         Each(
             "stored_bytes", "gauge", "Disk space of the keyspace's replicas and chunks on this member.",
-            static row => row.Replicas.Sum(static one => one.DiskBytes + one.HeldBytes));
+            static row => row.Replicas.Sum(static one => one.DiskBytes + one.PinnedObsoleteBytes));
         Each(
             "merge_debt_bytes", "gauge", "Bytes of the keyspace that are pending LSM compaction on this member.",
-            static row => row.Replicas.Sum(static one => one.DebtBytes));
+            static row => row.Replicas.Sum(static one => one.CompactionDebtBytes));
         Each("replicas", "gauge", "The keyspace's replicas on this member.", static row => row.Replicas.Length);
         Each(
             "replicas_without_leader", "gauge", "Those of the replicas that know no leader.",

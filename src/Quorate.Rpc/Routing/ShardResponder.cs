@@ -66,5 +66,5 @@ internal sealed class ShardResponder(INodeClient node, IShardDoors doors)
     // A replica that waits for the cluster's lock is not shown, but it must receive that lock.
     private bool IsHere(string door, ShardId shard) => shard == ShardRequest.NoShard
         ? door is DoorNames.Etcd or DoorNames.Transactions
-        : node.CanServe(shard) || node.AccessMarkOf(shard) is not null;
+        : node.CanServe(shard) || node.AccessVersionOf(shard) is not null;
 }

@@ -25,10 +25,10 @@ internal sealed class ShardRouting(IShardTransport transport, INodeClient node) 
 
     /// <inheritdoc/>
     public async ValueTask<ProposeResult?> CallShardAsync(
-        ShardRequest question, CancellationToken cancellationToken = default)
+        ShardRequest request, CancellationToken cancellationToken = default)
     {
         // A call outlasts this member's streams, so that a command that has begun is completed during a shutdown.
-        var call = new ShardCall(question, node, transport, cancellationToken);
+        var call = new ShardCall(request, node, transport, cancellationToken);
         SentCallEnd end = await transport.SearchAsync(call).ConfigureAwait(false);
         for (int wait = 0; end == SentCallEnd.Crowded && wait < MaxCapacityWaits; wait++)
         {
@@ -40,9 +40,9 @@ internal sealed class ShardRouting(IShardTransport transport, INodeClient node) 
     }
 
     /// <inheritdoc/>
-    public async ValueTask<ProposeResult> CallMemberAsync(NodeId member, ShardRequest question, CancellationToken stop)
+    public async ValueTask<ProposeResult> CallMemberAsync(NodeId member, ShardRequest request, CancellationToken stop)
     {
-        var call = new ShardCall(question, node, transport, stop);
+        var call = new ShardCall(request, node, transport, stop);
         return ResultOf(await call.TryAsync(member).ConfigureAwait(false), call);
     }
 

@@ -175,7 +175,7 @@ internal sealed partial class RpcService
         }
 
         // Other members may hold the keyspace, and serve it for this one. How those are is theirs to say.
-        bool? isElsewhere = _node.StatusOf(_shard) is null ? await _node.ConfirmRemoteAsync(_shard, level, stop).ConfigureAwait(false) : false;
+        bool? isElsewhere = _node.StatusOf(_shard) is null ? await _node.ConfirmPlacedRemotelyAsync(_shard, level, stop).ConfigureAwait(false) : false;
         if (isElsewhere is not false) { return isElsewhere is true ? starting : "RAFT NO LEADER"; }
         if (level == ReadLevel.Linearizable && _node.StatusOf(_shard) is { Leader.IsNone: true }) { return "RAFT NO LEADER"; }
         (IReadView? view, RpcError? error) = await Served.Read(

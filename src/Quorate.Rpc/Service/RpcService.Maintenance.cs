@@ -35,7 +35,7 @@ internal sealed partial class RpcService
         if (request.WithQuorateVersion) { response.Replicas.Add(Replicas()); }
         if (_node.StatusOf(_shard) is { } status)
         {
-            response.DbSize = status.DiskBytes + status.HeldBytes;
+            response.DbSize = status.DiskBytes + status.PinnedObsoleteBytes;
             response.DbSizeInUse = status.DiskBytes - status.DeadBytes;
             response.Leader = status.LeaderNode.Value;
             response.RaftIndex = status.Commit.Value;
@@ -176,7 +176,7 @@ internal sealed partial class RpcService
             .Select(_node.StatusOf).OfType<ShardStatus>().Select(static replica => new ReplicaFigures
             {
                 Shard = replica.Shard.Value,
-                DiskBytes = replica.DiskBytes + replica.HeldBytes,
+                DiskBytes = replica.DiskBytes + replica.PinnedObsoleteBytes,
                 Commit = replica.Commit.Value,
                 Applied = replica.Applied.Value,
                 Votes = !replica.IsLearner && replica.Members.Any(member => member.Replica == replica.Replica),

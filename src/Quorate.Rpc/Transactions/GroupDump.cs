@@ -71,7 +71,7 @@ internal static class GroupDump
     public static DumpGroup Read(ReadOnlySpan<byte> question)
     {
         var reader = new ByteReader(question);
-        return new(reader.Count(int.MaxValue), reader.Count(int.MaxValue), new(reader.Count(int.MaxValue), reader.Count(int.MaxValue)));
+        return new(reader.ReadCount(int.MaxValue), reader.ReadCount(int.MaxValue), new(reader.ReadCount(int.MaxValue), reader.ReadCount(int.MaxValue)));
     }
 
     /// <summary>Writes the dump of a view, and disposes of the view.</summary>

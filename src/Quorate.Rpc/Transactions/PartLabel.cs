@@ -22,7 +22,8 @@ internal sealed record PartLabel(
         var reader = new ByteReader(bytes);
         if (reader.U8() != Format) { return null; }
         var label = new PartLabel(
-            reader.Count(int.MaxValue), reader.Count(int.MaxValue), new(reader.VarUInt()), ReadPositions(ref reader),
+            reader.ReadCount(int.MaxValue), reader.ReadCount(int.MaxValue), new(reader.VarUInt()),
+            ReadPositions(ref reader),
             ReadPositions(ref reader));
         return reader.AtEnd ? label : null;
     }
@@ -51,8 +52,8 @@ internal sealed record PartLabel(
 
     private static ImmutableArray<int> ReadPositions(ref ByteReader reader)
     {
-        int[] positions = new int[reader.Count(reader.Remaining)];
-        for (int i = 0; i < positions.Length; i++) { positions[i] = reader.Count(int.MaxValue); }
+        int[] positions = new int[reader.ReadCount(reader.Remaining)];
+        for (int i = 0; i < positions.Length; i++) { positions[i] = reader.ReadCount(int.MaxValue); }
         return [.. positions];
     }
 }

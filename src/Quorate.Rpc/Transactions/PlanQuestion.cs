@@ -44,7 +44,7 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
         try
         {
             var question = new PlanQuestion(
-                reader.Count(int.MaxValue),
+                reader.ReadCount(int.MaxValue),
                 new(reader.Text(), ReadElements(ref reader), ReadElements(ref reader),
                     new(ReadText(ref reader), ReadText(ref reader)) { IsOfPart = reader.Bool() }),
                 reader.U64(), reader.Text(), IsLinearizable: false);
@@ -117,7 +117,7 @@ internal sealed record PlanQuestion(int Position, RequestedPart Part, ulong Seed
 
     private static ImmutableArray<JsonElement> ReadElements(ref ByteReader reader)
     {
-        var elements = new JsonElement[reader.Count(TransactionLimits.MaxOperations)];
+        var elements = new JsonElement[reader.ReadCount(TransactionLimits.MaxOperations)];
         var options = new JsonDocumentOptions { MaxDepth = RequestedTransaction.MaxDepth };
         for (int i = 0; i < elements.Length; i++) { elements[i] = JsonElement.Parse(reader.Bytes(), options); }
         return [.. elements];
@@ -134,7 +134,7 @@ internal sealed record PlanAnswer(ImmutableArray<PlannedPart> Parts, Transaction
     {
         var reader = new ByteReader(bytes);
         TransactionError? error = reader.Bool() ? TransactionError.Read(ref reader) : null;
-        var parts = new PlannedPart[reader.Count(reader.Remaining)];
+        var parts = new PlannedPart[reader.ReadCount(reader.Remaining)];
         for (int i = 0; i < parts.Length; i++)
         {
             parts[i] = new(new(reader.VarUInt()), reader.Bytes().ToArray())
@@ -149,7 +149,7 @@ internal sealed record PlanAnswer(ImmutableArray<PlannedPart> Parts, Transaction
         for (int i = 0; i < parts.Length && reader.Remaining > 0; i++)
         {
             byte[] locks = reader.Bytes().ToArray();
-            ulong[] keys = new ulong[reader.Count(reader.Remaining / sizeof(ulong))];
+            ulong[] keys = new ulong[reader.ReadCount(reader.Remaining / sizeof(ulong))];
             for (int key = 0; key < keys.Length; key++) { keys[key] = reader.U64(); }
             parts[i] = parts[i] with { Locks = locks, WrittenKeys = [.. keys] };
         }

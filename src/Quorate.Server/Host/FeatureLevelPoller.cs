@@ -44,7 +44,7 @@ internal sealed class FeatureLevelPoller(PeerStreamFactory streams, INodeLog log
     {
         var reader = new ByteReader(answer);
         bool isAnswer = reader.U8() == Kind && reader.U8() == Format;
-        int level = reader.Count(int.MaxValue);
+        int level = reader.ReadCount(int.MaxValue);
         return isAnswer && reader.AtEnd ? level : FeatureLevel.First;
     }
 

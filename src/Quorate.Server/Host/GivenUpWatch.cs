@@ -41,7 +41,7 @@ internal sealed class GivenUpWatch(RealFileSystem files, PeerStreamFactory strea
     {
         while (!node.DeclaredLost.IsCompleted)
         {
-            if (node.Level >= FeatureLevel.GivenUpChecks && await DescribeAsync(node))
+            if (node.Level >= FeatureLevel.DeclaredLostChecks && await DescribeAsync(node))
             {
                 await TakeAnswersAsync(node);
                 AskMembers();
@@ -74,7 +74,7 @@ internal sealed class GivenUpWatch(RealFileSystem files, PeerStreamFactory strea
             _asking.Remove(key, out Task<ReadOnlyMemory<byte>>? asked);
             if (_watch.HandleReply((await asked!).Span) is var (by, members))
             {
-                await node.YieldToTakeoverAsync(by, members);
+                await node.YieldToSurvivorsAsync(by, members);
             }
         }
     }

@@ -105,7 +105,7 @@ internal sealed class IdentityWatch(
         while (true)
         {
             await Task.Delay(Period, node.Time, _stop.Token);
-            if (!node.IsHeldBack) { return; }
+            if (!node.IsCampaignBlocked) { return; }
             if (node.AwaitsStandby && check.TakeoverDoubt is var doubt && doubt != reported)
             {
                 node.StandbyWaitReason = reported = doubt;

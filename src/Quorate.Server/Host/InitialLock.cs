@@ -22,7 +22,7 @@ internal sealed class InitialLock(INodeClient node, DoorKinds kinds, string pass
     /// <summary>True if an operator has unlocked the cluster, as far as this member knows.</summary>
     public async ValueTask<bool> IsLiftedAsync(CancellationToken stop)
     {
-        if (node.IsPlacedRemotely(ShardId.First)) { return node.Keyspaces is { LockId: not 0, IsLocked: false }; }
+        if (node.IsPlacedRemotely(ShardId.First)) { return node.Keyspaces is { LockVersion: not 0, IsLocked: false }; }
         using IReadView? view = (await node.ReadAsync(ShardId.First, ReadLevel.Local, stop)).View;
         return view is not null && IsLifted(view);
     }

@@ -152,7 +152,7 @@ internal sealed record Roster(ClusterId Cluster, bool AskerWasRemoved, Immutable
         var cluster = new ClusterId(reader.U64());
         bool wasRemoved = reader.Bool();
         ImmutableArray<RosterMember>.Builder members = ImmutableArray.CreateBuilder<RosterMember>();
-        for (int left = reader.Count(MaxMembers); left > 0 && !reader.Failed; left--)
+        for (int left = reader.ReadCount(MaxMembers); left > 0 && !reader.Failed; left--)
         {
             ulong id = reader.U64();
             bool isLearner = reader.Bool();
@@ -170,7 +170,7 @@ internal sealed record Roster(ClusterId Cluster, bool AskerWasRemoved, Immutable
     private static ImmutableArray<string> ReadTexts(ref ByteReader reader)
     {
         ImmutableArray<string>.Builder texts = ImmutableArray.CreateBuilder<string>();
-        for (int left = reader.Count(MemberRecord.MaxUrls); left > 0 && !reader.Failed; left--) { texts.Add(reader.Text()); }
+        for (int left = reader.ReadCount(MemberRecord.MaxUrls); left > 0 && !reader.Failed; left--) { texts.Add(reader.Text()); }
         return texts.DrainToImmutable();
     }
 }

@@ -100,7 +100,7 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
     }
 
     /// <inheritdoc/>
-    public AccessVersion? AccessMarkOf(ShardId shard) => node.Core?.AccessOf(shard);
+    public AccessVersion? AccessVersionOf(ShardId shard) => node.Core?.AccessOf(shard);
 
     /// <inheritdoc/>
     public bool IsConnectedTo(NodeId member)
@@ -132,10 +132,10 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
         new(SeesPlacements ? node.Core?.GetPlacementReport() : null);
 
     /// <inheritdoc/>
-    public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded)
+    public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace keyspace, bool isCoded)
     {
         var answer = new TaskCompletionSource<RequestOutcome>();
-        Ask(core => core.AddVolume(seen, isCoded, IsConnectedTo, outcome => Soon(() => answer.SetResult(outcome))));
+        Ask(core => core.AddVolume(keyspace, isCoded, IsConnectedTo, outcome => Soon(() => answer.SetResult(outcome))));
         return new(answer.Task);
     }
 
@@ -167,7 +167,7 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
         DateTimeOffset.FromUnixTimeMilliseconds(node.Core?.Clock.At(node.Clock.SteadyMillis) ?? node.Clock.WallMillis);
 
     /// <inheritdoc/>
-    public DateTimeOffset ReachedTime =>
+    public DateTimeOffset MajorityReachedTime =>
         DateTimeOffset.FromUnixTimeMilliseconds(node.Core?.Clock.MajorityReachedTime ?? 0);
 
     /// <inheritdoc/>

@@ -17,30 +17,30 @@ internal sealed class SimShardCalls(
     private readonly ShardRouting _routing = new(new SimShardTransport(cluster, node, door, doors, random), door);
 
     /// <inheritdoc/>
-    public async ValueTask<ProposeResult?> CallShardAsync(ShardRequest question, CancellationToken cancellationToken = default)
+    public async ValueTask<ProposeResult?> CallShardAsync(ShardRequest request, CancellationToken cancellationToken = default)
     {
         // Whole transactions must fit between the reads of two shards.
-        if (question is { Door: TransactionDoor.DoorName, Body.Span: [ShardReader.ReadQuestion, ..] }
+        if (request is { Door: TransactionDoor.DoorName, Body.Span: [ShardReader.ReadQuestion, ..] }
             && random.Chance(1, 2))
         {
             TimeSpan delay = TimeSpan.FromMilliseconds(random.Between(1, 500));
             await door.DelayAsync(delay, CancellationToken.None).ConfigureAwait(false);
         }
 
-        if (question is not { Door: TransactionDoor.DoorName, Body.Span: [ShardClient.Propose, ..] })
+        if (request is not { Door: TransactionDoor.DoorName, Body.Span: [ShardClient.Propose, ..] })
         {
-            return await _routing.CallShardAsync(question, cancellationToken).ConfigureAwait(false);
+            return await _routing.CallShardAsync(request, cancellationToken).ConfigureAwait(false);
         }
 
-        ReadOnlyMemory<byte> command = question.Body[1..];
-        return await cluster.Transactions!.CarryAsync(door, question.Shard, command, SendAsync).ConfigureAwait(false);
+        ReadOnlyMemory<byte> command = request.Body[1..];
+        return await cluster.Transactions!.CarryAsync(door, request.Shard, command, SendAsync).ConfigureAwait(false);
 
         async ValueTask<ProposeResult> SendAsync() =>
-            await _routing.CallShardAsync(question, cancellationToken).ConfigureAwait(false)
-            ?? await door.ProposeAsync(question.Shard, command, cancellationToken).ConfigureAwait(false);
+            await _routing.CallShardAsync(request, cancellationToken).ConfigureAwait(false)
+            ?? await door.ProposeAsync(request.Shard, command, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
-    public ValueTask<ProposeResult> CallMemberAsync(NodeId member, ShardRequest question, CancellationToken stop) =>
-        _routing.CallMemberAsync(member, question, stop);
+    public ValueTask<ProposeResult> CallMemberAsync(NodeId member, ShardRequest request, CancellationToken stop) =>
+        _routing.CallMemberAsync(member, request, stop);
 }

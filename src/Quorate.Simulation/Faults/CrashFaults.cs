@@ -26,7 +26,7 @@ public abstract record CrashFault : SimFault
         if (losesSectors) { yield return "D1"; }
         if (outcome.TearPercent > 0) { yield return "D2"; }
         if (losesSectors && outcome.KeepPercent > 0) { yield return "D3"; }
-        if (outcome.KeepNamePercent < 100) { yield return "D4"; }
+        if (outcome.KeepDirectoryChangePercent < 100) { yield return "D4"; }
     }
 
     // False if it was down already.

@@ -74,8 +74,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
         public long ChunkCount => _volume.ChunkCount;
 
         public bool CanRemoveReplica(
-            ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard) =>
-            _volume.CanRemoveReplica(leaving, voters, isHeard);
+            ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isReachable) =>
+            _volume.CanRemoveReplica(leaving, voters, isReachable);
     }
 
     private class Machine(ApplyInvariant watch, IStateMachine machine, ShardId shard, int node)
@@ -154,8 +154,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
             machine is IClusterMachine cluster && cluster.AffectsMemberChanges(command);
 
         public MemberVerdict? ValidateMemberChange(
-            ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store) =>
-            machine.ValidateMemberChange(command, members, fresh, store);
+            ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId newMemberId, IStoreReader store) =>
+            machine.ValidateMemberChange(command, members, newMemberId, store);
 
         public MemberVerdict ForceRemove(NodeId member) => ((IClusterMachine)machine).ForceRemove(member);
 

@@ -54,7 +54,7 @@ internal static class LeaderInvariant
     public static bool IsPlanFinal(SimCluster cluster, PlacementReport report) => !report.Limits.BalancesLeaders
         || (report.CoolingDown.Count == 0 && report.Nodes.Where(static member => member.IsReachable).All(member =>
             member is { Mode: not MemberMode.Maintenance, Load: { } load } && load.Shards.All(held =>
-                !held.IsUnready && held.IsLeader == (cluster.LeaderOf(held.Shard)?.Id == member.Node))));
+                !held.IsUnreadyToLead && held.IsLeader == (cluster.LeaderOf(held.Shard)?.Id == member.Node))));
 
     private static void CheckSpread(
         SimCluster cluster, PlacedGroup group, NodeId[] full, Dictionary<ShardId, NodeId> leaders)

@@ -93,7 +93,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         // The list changes only if this command has created the keyspace.
         if (decoded is KvCommand.KeyspaceCreate { Label.Length: > 0 } create && !ReferenceEquals(before, Keyspaces))
         {
-            _placements.Tie(Keyspaces.FindAny(create.Name)!, create.Label, store);
+            _placements.Tie(Keyspaces.FindIncludingRestoring(create.Name)!, create.Label, store);
         }
     }
 
@@ -252,7 +252,7 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
         ReadOnlySpan<byte> command) => KvCommand.KindOf(command) == KvCommand.Kind.ShardSplit;
 
     /// <inheritdoc/>
-    public MemberVerdict? ValidateMemberChange(ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store)
+    public MemberVerdict? ValidateMemberChange(ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId newMemberId, IStoreReader store)
     {
         if (!KvCommand.TryDecode(KvCommand.Unwrap(command, out _).ToArray(), out KvCommand? decoded)) { return null; }
 
@@ -264,14 +264,14 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
 
         if (decoded is KvCommand.MemberPromote promote && Placements?.IsStandby(new(promote.Id)) == true)
         {
-            return MemberJudge.Judge(decoded, KvRefusal.StandbyMember, members, fresh, store);
+            return MemberJudge.Judge(decoded, KvRefusal.StandbyMember, members, newMemberId, store);
         }
 
-        MemberVerdict? verdict = MemberJudge.Judge(decoded, KvRefusal.None, members, fresh, store);
+        MemberVerdict? verdict = MemberJudge.Judge(decoded, KvRefusal.None, members, newMemberId, store);
         if (verdict is not { Steps.IsEmpty: false } || decoded is not KvCommand.MemberRemove remove) { return verdict; }
         var node = new NodeId(remove.Id);
         KvRefusal refusal = RemovalRules.Against(node, Keyspaces, Placements?.WithoutStandby, members);
-        return refusal == KvRefusal.None ? verdict : MemberJudge.Judge(decoded, refusal, members, fresh, store);
+        return refusal == KvRefusal.None ? verdict : MemberJudge.Judge(decoded, refusal, members, newMemberId, store);
     }
 
     /// <inheritdoc/>

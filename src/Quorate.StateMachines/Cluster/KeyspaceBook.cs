@@ -54,7 +54,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
             : list;
     }
 
-    /// <summary>Writes <see cref="KeyspaceList.LockId"/>.</summary>
+    /// <summary>Writes <see cref="KeyspaceList.LockVersion"/>.</summary>
     public static void WriteLock(IStoreWriter store, ulong lockId)
     {
         var value = new ByteWriter(16);
@@ -63,10 +63,10 @@ internal sealed class KeyspaceBook(Catalog catalog)
         store.Put(LockKey, value.Written);
     }
 
-    /// <summary>Changes <see cref="KeyspaceList.LockId"/>, unless another command has changed it first.</summary>
+    /// <summary>Changes <see cref="KeyspaceList.LockVersion"/>, unless another command has changed it first.</summary>
     public KvRefusal Lock(KvCommand.KeyspacesLock change, IStoreWriter store)
     {
-        if (change.Expected != List.LockId) { return KvRefusal.OldAuthRevision; }
+        if (change.Expected != List.LockVersion) { return KvRefusal.OldAuthRevision; }
         WriteLock(store, change.LockId);
         List = List.WithLock(change.LockId);
         return KvRefusal.None;
@@ -106,7 +106,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         if (!MayHave(create.AutoSplit, create.Groups > 1, command.Level)) { return KvRefusal.Malformed; }
         if (Check(create.Name, create.QuotaBytes) is var refusal && refusal != KvRefusal.None) { return refusal; }
         if (create.Restore is not null && !MayRestore(create, command.Level)) { return KvRefusal.Malformed; }
-        Keyspace? holder = List.FindAny(create.Name);
+        Keyspace? holder = List.FindIncludingRestoring(create.Name);
         if (create.Restore is { } again && holder?.Restore?.Id == again.Id)
         {
             created = holder;
@@ -142,7 +142,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     public KvRefusal EndRestore(
         KvCommand.KeyspaceRestoreEnd end, in CommittedCommand command, IStoreWriter store, out Keyspace? ended)
     {
-        ended = List.FindAny(end.Name);
+        ended = List.FindIncludingRestoring(end.Name);
         if (ended?.Restore is not { } restore || restore.Id != end.Id) { return KvRefusal.KeyspaceNotFound; }
         if (restore.IsDone) { return end.IsComplete ? KvRefusal.None : KvRefusal.KeyspaceExists; }
         if (!end.IsComplete)
@@ -209,7 +209,11 @@ internal sealed class KeyspaceBook(Catalog catalog)
         if (List.Find(growth.Keyspace) is not { TargetShardCount: > 0, ActiveSplit: null } keyspace) { return null; }
         if (!keyspace.IsSharded)
         {
-            keyspace = keyspace with { ConvertedPercent = growth.Percent, LostBeforeSharding = growth.LostCount };
+            keyspace = keyspace with
+            {
+                ConvertedPercent = growth.Percent,
+                LostMembersBeforeSharding = growth.LostCount,
+            };
             Change(keyspace, store);
         }
 
@@ -223,7 +227,9 @@ internal sealed class KeyspaceBook(Catalog catalog)
     /// <summary>Changes the limits of a keyspace: also of the default one, and of one that a restore fills.</summary>
     public KvRefusal SetLimits(KvCommand.KeyspaceSetLimits change, int level, IStoreWriter store, out Keyspace? limited)
     {
-        limited = change.Name == KeyspaceRules.DefaultName ? Catalog.DefaultKeyspace : List.FindAny(change.Name);
+        limited = change.Name == KeyspaceRules.DefaultName
+            ? Catalog.DefaultKeyspace
+            : List.FindIncludingRestoring(change.Name);
         KeyspaceLimits limits = change.AppliedTo(List.LimitsOf(change.Name));
         if (level < FeatureLevel.KeyspaceLimits || !limits.IsValid()) { return KvRefusal.Malformed; }
         if (limited is null) { return KvRefusal.KeyspaceNotFound; }
@@ -375,7 +381,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         found = null;
         if (Check(name, quotaBytes) is var refusal && refusal != KvRefusal.None) { return refusal; }
         if (name == KeyspaceRules.DefaultName) { return KvRefusal.KeyspaceIsDefault; }
-        found = List.FindAny(name);
+        found = List.FindIncludingRestoring(name);
         return found is null ? KvRefusal.KeyspaceNotFound : found.IsRestoring ? KvRefusal.Restoring : KvRefusal.None;
     }
 
@@ -409,7 +415,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
     {
         var value = new ByteWriter(64);
         byte format = keyspace.HasSites ? SitesFormat
-            : keyspace.TargetShardCount > 0 || keyspace.LostBeforeSharding > 0 ? GrowthFormat
+            : keyspace.TargetShardCount > 0 || keyspace.LostMembersBeforeSharding > 0 ? GrowthFormat
             : keyspace.AutoSplit.IsEnabled ? AutoSplitFormat
             : !keyspace.Volumes.IsEmpty || !keyspace.Erasure.IsNone ? VolumesFormat
             : keyspace.Restore is not null ? RestoredFormat
@@ -455,7 +461,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
         {
             value.VarUInt((ulong)keyspace.TargetShardCount);
             value.VarUInt((ulong)keyspace.ConvertedPercent);
-            value.VarUInt((ulong)keyspace.LostBeforeSharding);
+            value.VarUInt((ulong)keyspace.LostMembersBeforeSharding);
         }
 
         store.Put(KeyOf(keyspace.Name), value.Written);
@@ -473,7 +479,7 @@ internal sealed class KeyspaceBook(Catalog catalog)
 
     public static ImmutableArray<ReplicaLocation> ReadVoters(ref ByteReader reader)
     {
-        ImmutableArray<ReplicaLocation>.Builder voters = ImmutableArray.CreateBuilder<ReplicaLocation>(reader.Count(reader.Remaining / 16));
+        ImmutableArray<ReplicaLocation>.Builder voters = ImmutableArray.CreateBuilder<ReplicaLocation>(reader.ReadCount(reader.Remaining / 16));
         while (voters.Count < voters.Capacity) { voters.Add(new(new(reader.U64()), new(reader.U64()))); }
         return voters.MoveToImmutable();
     }
@@ -483,18 +489,18 @@ internal sealed class KeyspaceBook(Catalog catalog)
         var reader = new ByteReader(value);
         byte format = reader.U8();
         var shard = new ShardId(reader.VarUInt());
-        int machine = reader.Count(int.MaxValue);
+        int machine = reader.ReadCount(int.MaxValue);
         long quota = (long)reader.VarUInt();
         ImmutableArray<ReplicaLocation> voters = ReadVoters(ref reader);
-        int groupCount = format >= ShardedFormat ? reader.Count(reader.Remaining / 3) : 0;
+        int groupCount = format >= ShardedFormat ? reader.ReadCount(reader.Remaining / 3) : 0;
         ImmutableArray<KeyspaceGroup>.Builder groups = ImmutableArray.CreateBuilder<KeyspaceGroup>(groupCount);
-        for (int i = 0; i < groupCount; i++) { groups.Add(new(new(reader.VarUInt()), new(reader.Count(SlotRange.Count), reader.Count(SlotRange.Count)))); }
-        int splitCount = format >= SplitFormat ? reader.Count(reader.Remaining / 6) : 0;
+        for (int i = 0; i < groupCount; i++) { groups.Add(new(new(reader.VarUInt()), new(reader.ReadCount(SlotRange.Count), reader.ReadCount(SlotRange.Count)))); }
+        int splitCount = format >= SplitFormat ? reader.ReadCount(reader.Remaining / 6) : 0;
         ImmutableArray<GroupSplit>.Builder splits = ImmutableArray.CreateBuilder<GroupSplit>(splitCount);
         for (int i = 0; i < splitCount; i++)
         {
             var parent = new ShardId(reader.VarUInt());
-            var child = new KeyspaceGroup(new(reader.VarUInt()), new(reader.Count(SlotRange.Count), reader.Count(SlotRange.Count)));
+            var child = new KeyspaceGroup(new(reader.VarUInt()), new(reader.ReadCount(SlotRange.Count), reader.ReadCount(SlotRange.Count)));
             var stage = (SplitStage)reader.U8();
             splits.Add(new(parent, child, ReadVoters(ref reader)) { Stage = stage });
         }
@@ -515,9 +521,9 @@ internal sealed class KeyspaceBook(Catalog catalog)
         {
             keyspace = keyspace with
             {
-                TargetShardCount = reader.Count(int.MaxValue),
-                ConvertedPercent = reader.Count(100),
-                LostBeforeSharding = reader.Count(int.MaxValue),
+                TargetShardCount = reader.ReadCount(int.MaxValue),
+                ConvertedPercent = reader.ReadCount(100),
+                LostMembersBeforeSharding = reader.ReadCount(int.MaxValue),
             };
         }
 

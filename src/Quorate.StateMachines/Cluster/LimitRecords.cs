@@ -26,7 +26,8 @@ internal static class LimitRecords
             var reader = new ByteReader(cursor.Value);
             byte format = reader.U8();
             var limits = new KeyspaceLimits(
-                reader.Count(int.MaxValue), reader.Count(int.MaxValue), reader.VarInt(), reader.Count(int.MaxValue));
+                reader.ReadCount(int.MaxValue), reader.ReadCount(int.MaxValue), reader.VarInt(),
+                reader.ReadCount(int.MaxValue));
             Invariant.Holds(reader.AtEnd && format == Format, $"limits of format {format}");
             all = all.Add(Encoding.ASCII.GetString(cursor.Key[Prefix.Length..]), limits);
         }

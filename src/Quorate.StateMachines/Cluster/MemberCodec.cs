@@ -80,7 +80,7 @@ internal static class MemberCodec
                 return new KvCommand.MemberPublish(reader.U64(), reader.Text(), ReadTexts(ref reader));
             case KvCommand.Kind.MemberSeed:
                 ImmutableArray<MemberRecord>.Builder members = ImmutableArray.CreateBuilder<MemberRecord>();
-                for (int left = reader.Count(MaxSeeds); left > 0 && !reader.Failed; left--)
+                for (int left = reader.ReadCount(MaxSeeds); left > 0 && !reader.Failed; left--)
                 {
                     members.Add(new MemberRecord(reader.U64(), reader.Text(), ReadTexts(ref reader), []));
                 }
@@ -97,7 +97,7 @@ internal static class MemberCodec
     public static ImmutableArray<string> ReadTexts(ref ByteReader reader)
     {
         ImmutableArray<string>.Builder texts = ImmutableArray.CreateBuilder<string>();
-        for (int left = reader.Count(MemberRecord.MaxUrls); left > 0 && !reader.Failed; left--) { texts.Add(reader.Text()); }
+        for (int left = reader.ReadCount(MemberRecord.MaxUrls); left > 0 && !reader.Failed; left--) { texts.Add(reader.Text()); }
         return texts.DrainToImmutable();
     }
 

@@ -421,7 +421,7 @@ internal sealed class PlacementBook
         ImmutableArray<Placement> wanted = Placement.ReadAll(ref reader);
         var membersAt = new LogIndex(reader.VarUInt());
         ImmutableArray<Placement> members = Placement.ReadAll(ref reader);
-        int copies = format >= FormatWithCopies ? reader.Count(int.MaxValue) : 0;
+        int copies = format >= FormatWithCopies ? reader.ReadCount(int.MaxValue) : 0;
         string label = format == FormatWithLabel ? reader.Text() : "";
         Invariant.Holds(
             reader.AtEnd && format is >= Format and <= FormatWithLabel,

@@ -23,7 +23,7 @@ internal static class RemovalRules
         foreach (ShardPlacements shard in Needing(node, keyspaces, table, members))
         {
             if (keyspaces.SiteOf(shard.Shard) is not { } site) { return KvRefusal.Unhealthy; }
-            var census = new SiteCensus(keyspaces.Find(shard.Shard)!, table, heard);
+            var census = new SiteHealth(keyspaces.Find(shard.Shard)!, table, heard);
             if (shard.ReplicationFactor != 1 && !census.IsUnreachable(site)) { return KvRefusal.Unhealthy; }
             holdsSite |= !census.CanDeclareLost(site, node);
         }
@@ -68,7 +68,7 @@ internal static class RemovalRules
     {
         SortedSet<NodeId> all = [.. members.Select(static member => member.Node)];
         SortedSet<NodeId> heard = [.. members.Where(static member => member.IsReachable).Select(static member => member.Node)];
-        return table.All.Where(shard => IsNeededBy(shard) || IsNeededAmong(shard.UnreportedVoters(keyspaces)));
+        return table.All.Where(shard => IsNeededBy(shard) || IsNeededAmong(shard.InitialVotersIfUnreported(keyspaces)));
 
         bool IsNeededAmong(ImmutableArray<Placement> voters) =>
             voters.Any(voter => voter.Node == node) && !(AreEnough(voters, NodeId.None) && AreEnough(voters, node));

@@ -25,10 +25,10 @@ internal static class RestoreCodec
     {
         var restore = new KeyspaceRestore(reader.U64(), reader.U64());
         ulong replaces = reader.VarUInt();
-        var slots = new SlotRange[reader.Count(reader.Remaining / 2)];
+        var slots = new SlotRange[reader.ReadCount(reader.Remaining / 2)];
         for (int i = 0; i < slots.Length; i++)
         {
-            slots[i] = new(reader.Count(SlotRange.Count), reader.Count(SlotRange.Count));
+            slots[i] = new(reader.ReadCount(SlotRange.Count), reader.ReadCount(SlotRange.Count));
         }
 
         return create with { Restore = restore, Replaces = replaces, Slots = [.. slots] };

@@ -32,7 +32,7 @@ internal sealed class SiteBook(ClusterBooks books, PlacementBook placements)
     {
         foreach (SitePlacement place in create.Sites)
         {
-            Keyspace keyspace = books.Keyspaces.FindAny(create.Name)!;
+            Keyspace keyspace = books.Keyspaces.FindIncludingRestoring(create.Name)!;
             ImmutableArray<KeyspaceSite> sites = keyspace.Sites.Add(NewSite(place, store));
             Write(
                 keyspace with { Sites = sites, SitesVersion = 1, Quorums = create.Quorums }, place.Members.Length, at,

@@ -25,7 +25,7 @@ internal static class SiteCodec
     public static Keyspace Read(ref ByteReader reader, Keyspace keyspace)
     {
         (ulong version, SiteQuorums quorums) = (reader.VarUInt(), ReadQuorums(ref reader));
-        var sites = new KeyspaceSite[reader.Count(KeyspaceSite.MaxCount)];
+        var sites = new KeyspaceSite[reader.ReadCount(KeyspaceSite.MaxCount)];
         for (int i = 0; i < sites.Length; i++)
         {
             sites[i] = new(new(reader.VarUInt()), reader.Text(), KeyspaceBook.ReadVoters(ref reader))
@@ -65,7 +65,7 @@ internal static class SiteCodec
     public static (SiteQuorums Quorums, ImmutableArray<SitePlacement> Sites) ReadCreation(ref ByteReader reader)
     {
         SiteQuorums quorums = ReadQuorums(ref reader);
-        var places = new SitePlacement[reader.Count(KeyspaceSite.MaxCount)];
+        var places = new SitePlacement[reader.ReadCount(KeyspaceSite.MaxCount)];
         for (int i = 0; i < places.Length; i++) { places[i] = ReadPlace(ref reader); }
         return (quorums, [.. places]);
     }
@@ -77,7 +77,7 @@ internal static class SiteCodec
     }
 
     private static SiteQuorums ReadQuorums(ref ByteReader reader) =>
-        new(reader.Count(KeyspaceSite.MaxCount), reader.Count(KeyspaceSite.MaxCount));
+        new(reader.ReadCount(KeyspaceSite.MaxCount), reader.ReadCount(KeyspaceSite.MaxCount));
 
     private static void WritePlace(ByteWriter writer, SitePlacement place)
     {
@@ -90,7 +90,7 @@ internal static class SiteCodec
     private static SitePlacement ReadPlace(ref ByteReader reader)
     {
         (string region, bool isAdded) = (reader.Text(), reader.Bool());
-        var members = new NodeId[reader.Count(KeyspaceRules.MostCopies)];
+        var members = new NodeId[reader.ReadCount(KeyspaceRules.MostCopies)];
         for (int i = 0; i < members.Length; i++) { members[i] = new(reader.U64()); }
         return new(region, [.. members]) { IsAddedLater = isAdded };
     }

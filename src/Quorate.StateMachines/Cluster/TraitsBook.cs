@@ -29,7 +29,11 @@ internal static class TraitsBook
             if (format >= FormatWithLabels) { traits = traits with { Labels = MemberLabels.Parse(reader.Text()) }; }
             if (format == FormatWithRole)
             {
-                traits = traits with { Standby = (StandbyRole)reader.U8(), StandbyNumber = reader.Count(int.MaxValue) };
+                traits = traits with
+                {
+                    Standby = (StandbyRole)reader.U8(),
+                    StandbyNumber = reader.ReadCount(int.MaxValue),
+                };
             }
 
             Invariant.Holds(

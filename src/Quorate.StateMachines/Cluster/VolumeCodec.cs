@@ -14,7 +14,7 @@ internal static class VolumeCodec
     }
 
     public static ErasureScheme ReadErasure(ref ByteReader reader) =>
-        new(reader.Count(ErasureScheme.MaxFragments), reader.Count(ErasureScheme.MaxFragments));
+        new(reader.ReadCount(ErasureScheme.MaxFragments), reader.ReadCount(ErasureScheme.MaxFragments));
 
     public static void Write(ByteWriter writer, Keyspace keyspace)
     {
@@ -32,11 +32,11 @@ internal static class VolumeCodec
     public static Keyspace Read(ref ByteReader reader, Keyspace keyspace)
     {
         ErasureScheme erasure = ReadErasure(ref reader);
-        var volumes = new KeyspaceVolume[reader.Count(reader.Remaining / MinVolumeBytes)];
+        var volumes = new KeyspaceVolume[reader.ReadCount(reader.Remaining / MinVolumeBytes)];
         for (int i = 0; i < volumes.Length; i++)
         {
             volumes[i] = new(
-                new(reader.VarUInt()), reader.Count(int.MaxValue), KeyspaceBook.ReadVoters(ref reader),
+                new(reader.VarUInt()), reader.ReadCount(int.MaxValue), KeyspaceBook.ReadVoters(ref reader),
                 ReadErasure(ref reader));
         }
 

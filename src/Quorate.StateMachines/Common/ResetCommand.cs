@@ -25,7 +25,7 @@ public enum ResetStatus : byte
 /// <param name="Seed">Identifies the seed. The baseline of another seed counts as none.</param>
 public sealed record ResetCommand(ulong Id, ulong Seed)
 {
-    /// <summary>The cluster's <see cref="KeyspaceList.LockId"/>.</summary>
+    /// <summary>The cluster's <see cref="KeyspaceList.LockVersion"/>.</summary>
     public ulong LockId { get; init; }
 
     /// <summary>True if a shard without a baseline must refuse, because it would lose its lock.</summary>

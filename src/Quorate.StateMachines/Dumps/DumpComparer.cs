@@ -104,8 +104,8 @@ public sealed class DumpComparer(IReadView view, DumpHeader header, DumpContent 
         while (from.Remaining > 0)
         {
             var range = new AskedRange(
-                from.Bytes().ToArray(), from.Bytes().ToArray(), from.Count(MaxWeight),
-                new ulong[from.Count(from.Remaining / sizeof(ulong))]);
+                from.Bytes().ToArray(), from.Bytes().ToArray(), from.ReadCount(MaxWeight),
+                new ulong[from.ReadCount(from.Remaining / sizeof(ulong))]);
             for (int i = 0; i < range.Known.Length; i++) { range.Known[i] = from.U64(); }
             bool overlaps = ranges is [.., var last] && IsBelow(range.Lower, last.Upper);
             if (from.Failed || overlaps || range.Weight == 0 || !IsBelow(range.Lower, range.Upper))

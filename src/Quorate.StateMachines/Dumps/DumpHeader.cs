@@ -198,12 +198,12 @@ public sealed record DumpHeader(ulong Cluster, long Since, long Revision, long C
         var header = new DumpHeader(reader.U64(), reader.VarInt(), reader.VarInt(), reader.VarInt(), reader.Text());
         if (format != DumpFrame.Format)
         {
-            header = header with { Machine = reader.Count(int.MaxValue), Shard = new(reader.VarUInt()), Clock = (long)Math.Min(long.MaxValue, reader.VarUInt()) };
+            header = header with { Machine = reader.ReadCount(int.MaxValue), Shard = new(reader.VarUInt()), Clock = (long)Math.Min(long.MaxValue, reader.VarUInt()) };
         }
 
         if (format == DumpFrame.FormatOfGroups)
         {
-            header = header with { Group = new(reader.Count(int.MaxValue), reader.Count(int.MaxValue), new(reader.Count(int.MaxValue), reader.Count(int.MaxValue))) };
+            header = header with { Group = new(reader.ReadCount(int.MaxValue), reader.ReadCount(int.MaxValue), new(reader.ReadCount(int.MaxValue), reader.ReadCount(int.MaxValue))) };
         }
 
         if (!header.HasSoundSites()) { return null; }

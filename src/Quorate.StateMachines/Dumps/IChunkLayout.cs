@@ -25,8 +25,8 @@ public readonly record struct ExternalChunk(
     {
         var reader = new ByteReader(bytes);
         var chunk = new ExternalChunk(
-            reader.Raw(reader.Count(MaxOwnerBytes)).ToArray(), new(reader.VarUInt()), reader.U32(),
-            reader.Count(MaxLength), reader.U32());
+            reader.Raw(reader.ReadCount(MaxOwnerBytes)).ToArray(), new(reader.VarUInt()), reader.U32(),
+            reader.ReadCount(MaxLength), reader.U32());
         return reader.AtEnd && chunk.Length > 0 ? chunk : null;
     }
 

@@ -70,7 +70,7 @@ public readonly record struct IdempotencyKey(UInt128 Hash, ulong Owner, int? Epo
         var from = new ByteReader(part.Span);
         if (from.U8() != Format) { return null; }
         (var hash, ulong owner, int epoch) =
-            (new UInt128(from.U64(), from.U64()), from.U64(), from.Count(int.MaxValue));
+            (new UInt128(from.U64(), from.U64()), from.U64(), from.ReadCount(int.MaxValue));
         if (from.Failed) { return null; }
         part = part[from.Offset..];
         return new(hash, owner, epoch == 0 ? null : epoch - 1);

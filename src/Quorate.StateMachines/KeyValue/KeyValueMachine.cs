@@ -229,11 +229,11 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
 
     /// <inheritdoc/>
     public MemberVerdict? ValidateMemberChange(
-        ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId fresh, IStoreReader store)
+        ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId newMemberId, IStoreReader store)
     {
         ReadOnlySpan<byte> payload = KvCommand.Unwrap(command, out KvCaller caller);
         return KvCommand.TryDecode(payload.ToArray(), out KvCommand? decoded)
-            ? MemberJudge.Judge(decoded, _auth.Check(store, caller, KvNeeds.Root), members, fresh, store)
+            ? MemberJudge.Judge(decoded, _auth.Check(store, caller, KvNeeds.Root), members, newMemberId, store)
             : null;
     }
 

@@ -59,9 +59,9 @@ public abstract partial record KvCommand
         {
             var change = new PasswordChange(from.Text(), from.Bytes().ToArray(), from.VarInt(), from.VarInt(), []);
             List<(int, ReadOnlyMemory<byte>)> verifiers = [];
-            for (int n = from.Count(from.Remaining / 2); n > 0; n--)
+            for (int n = from.ReadCount(from.Remaining / 2); n > 0; n--)
             {
-                verifiers.Add((from.Count(ClusterUsers.OfOldPassword - 1), from.Bytes().ToArray()));
+                verifiers.Add((from.ReadCount(ClusterUsers.OfOldPassword - 1), from.Bytes().ToArray()));
             }
 
             return change with { Verifiers = [.. verifiers] };
@@ -146,7 +146,7 @@ public abstract partial record KvCommand
 
     /// <summary>Locks or unlocks the cluster. Locking enables authentication.</summary>
     /// <param name="IsLocked">True to lock it.</param>
-    /// <param name="Released">The <see cref="KeyspaceList.LockId"/> that an unlock releases.</param>
+    /// <param name="Released">The <see cref="KeyspaceList.LockVersion"/> that an unlock releases.</param>
     public sealed record ClusterLock(bool IsLocked, ulong Released = 0) : Auth;
 
     /// <summary>Stores the password of a user of the default keyspace in the form that another kind needs.</summary>
@@ -175,12 +175,16 @@ public abstract partial record KvCommand
             (AccessVersion mark, UInt128 previous) = (AccessVersion.Read(ref reader), new(reader.U64(), reader.U64()));
             ulong parts = reader.U64();
             (List<CopiedUser> users, List<CopiedRole> roles) = ([], []);
-            for (int n = reader.Count(reader.Remaining / 4); n > 0; n--) { users.Add(CopiedUser.Read(ref reader)); }
-            for (int n = reader.Count(reader.Remaining / 2); n > 0; n--) { roles.Add(CopiedRole.Read(ref reader)); }
+            for (int n = reader.ReadCount(reader.Remaining / 4); n > 0; n--) { users.Add(CopiedUser.Read(ref reader)); }
+            for (int n = reader.ReadCount(reader.Remaining / 2); n > 0; n--) { roles.Add(CopiedRole.Read(ref reader)); }
             List<AccessKey> keys = [];
             if (reader.Remaining > 0)
             {
-                for (int n = reader.Count(reader.Remaining / 5); n > 0; n--) { keys.Add(AccessKey.Read(ref reader)); }
+                for (int n = reader.ReadCount(reader.Remaining / 5); n > 0; n--)
+                {
+                    keys.Add(AccessKey.Read(ref reader));
+                }
+
                 for (int i = 0; i < users.Count; i++)
                 {
                     if (reader.Bool()) { users[i] = users[i] with { History = PasswordHistory.Read(ref reader) }; }
@@ -215,7 +219,7 @@ public abstract partial record KvCommand
     /// <param name="IsTrusted">True if they do.</param>
     public sealed record TrustSet(bool IsTrusted) : Auth;
 
-    /// <summary>Sets <see cref="KeyspaceList.LockId"/> in the cluster's records.</summary>
+    /// <summary>Sets <see cref="KeyspaceList.LockVersion"/> in the cluster's records.</summary>
     /// <param name="Expected">The command is refused unless this is the present value.</param>
     /// <param name="LockId">The new value.</param>
     public sealed record KeyspacesLock(ulong Expected, ulong LockId) : KvCommand;
@@ -401,7 +405,7 @@ public abstract partial record KvCommand
         Kind.PublicBucketSet => new PublicBucketSet(reader.Text(), reader.Text(), reader.Bool()),
         Kind.ClusterLock => new ClusterLock(reader.Bool(), reader.U64()),
         Kind.VerifierSet => new VerifierSet(
-            reader.Text(), Bytes(ref reader, payload), reader.Count(int.MaxValue), Bytes(ref reader, payload)),
+            reader.Text(), Bytes(ref reader, payload), reader.ReadCount(int.MaxValue), Bytes(ref reader, payload)),
         Kind.UsersCopy => UsersCopy.Read(ref reader),
         Kind.TrustSet => new TrustSet(reader.Bool()),
         _ => null,

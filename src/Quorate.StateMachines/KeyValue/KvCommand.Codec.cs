@@ -447,14 +447,14 @@ public abstract partial record KvCommand
             case Kind.Alarm:
                 return depth == 1 ? new Alarm(reader.Bool(), reader.U64(), (KvAlarmType)Int32(ref reader)) : null;
             case Kind.CheckBegin:
-                return depth == 1 ? new CheckBegin(reader.Count(int.MaxValue)) : null;
+                return depth == 1 ? new CheckBegin(reader.ReadCount(int.MaxValue)) : null;
             case Kind.CheckReport:
                 return depth == 1 ? new CheckReport(new(reader.VarUInt()), StateReport.Read(ref reader)) : null;
             case Kind.KeyspaceCreate:
                 return depth == 1 ? new KeyspaceCreate(reader.Text(), reader.VarInt()) : null;
             case Kind.KeyspaceCreateOfKind or Kind.KeyspaceCreateSpread:
-                int groups = kind == Kind.KeyspaceCreateSpread ? reader.Count(int.MaxValue) : 1;
-                int machine = reader.Count(int.MaxValue);
+                int groups = kind == Kind.KeyspaceCreateSpread ? reader.ReadCount(int.MaxValue) : 1;
+                int machine = reader.ReadCount(int.MaxValue);
                 return depth == 1 ? new KeyspaceCreate(reader.Text(), reader.VarInt()) { Machine = machine, Groups = groups } : null;
             case Kind.KeyspaceCreatePlaced:
                 return depth == 1 ? ReadPlacedCreation(ref reader) : null;
@@ -469,21 +469,23 @@ public abstract partial record KvCommand
             case Kind.KeyspaceRestoreEnd:
                 return depth == 1 ? RestoreCodec.ReadEnd(ref reader) : null;
             case Kind.KeyspaceCopies:
-                return depth == 1 ? new KeyspaceCopies(reader.Text(), reader.Count(KeyspaceRules.MostCopies)) : null;
+                return depth == 1
+                    ? new KeyspaceCopies(reader.Text(), reader.ReadCount(KeyspaceRules.MostCopies))
+                    : null;
             case Kind.KeyspaceCreateTied:
                 return depth == 1 ? ReadTiedCreation(ref reader) : null;
             case Kind.KeyspaceLabel:
                 return depth == 1
-                    ? new KeyspaceLabel(reader.Text(), reader.Text(), reader.Count(KeyspaceRules.MostCopies))
+                    ? new KeyspaceLabel(reader.Text(), reader.Text(), reader.ReadCount(KeyspaceRules.MostCopies))
                     : null;
             case Kind.ShardSplit:
-                return depth == 1 ? new ShardSplit(reader.VarUInt(), reader.Count(SlotRange.Count)) : null;
+                return depth == 1 ? new ShardSplit(reader.VarUInt(), reader.ReadCount(SlotRange.Count)) : null;
             case Kind.KeyspaceUpdate:
                 return depth == 1 ? new KeyspaceUpdate(reader.Text(), reader.VarInt()) : null;
             case Kind.KeyspaceSetLimits:
                 return depth == 1 ? LimitRecords.ReadChange(ref reader) : null;
             case Kind.KeyspaceGrow:
-                return depth == 1 ? new KeyspaceGrow(reader.Text(), reader.Count(GrowthPlan.MaxShards)) : null;
+                return depth == 1 ? new KeyspaceGrow(reader.Text(), reader.ReadCount(GrowthPlan.MaxShards)) : null;
             case Kind.KeyspaceAutoSplit:
                 return depth == 1 ? AutoSplitCodec.ReadChange(ref reader) : null;
             case Kind.KeyspaceCreateSplitting:
@@ -552,10 +554,10 @@ public abstract partial record KvCommand
 
     private static KeyspaceCreate ReadPlacedCreation(ref ByteReader reader)
     {
-        (int groups, int machine) = (reader.Count(int.MaxValue), reader.Count(int.MaxValue));
-        var create = new KeyspaceCreate(reader.Text(), reader.VarInt()) { Machine = machine, Groups = groups, Copies = reader.Count(KeyspaceRules.MostCopies) };
+        (int groups, int machine) = (reader.ReadCount(int.MaxValue), reader.ReadCount(int.MaxValue));
+        var create = new KeyspaceCreate(reader.Text(), reader.VarInt()) { Machine = machine, Groups = groups, Copies = reader.ReadCount(KeyspaceRules.MostCopies) };
         ImmutableArray<NodeId>.Builder places = ImmutableArray.CreateBuilder<NodeId>();
-        for (int left = reader.Count(KeyspaceRules.MostCopies); left > 0; left--) { places.Add(new(reader.U64())); }
+        for (int left = reader.ReadCount(KeyspaceRules.MostCopies); left > 0; left--) { places.Add(new(reader.U64())); }
         return create with { Places = places.ToImmutable() };
     }
 
@@ -607,7 +609,7 @@ public abstract partial record KvCommand
 
     private static Txn? ReadTxn(ref ByteReader reader, ReadOnlyMemory<byte> payload, int depth)
     {
-        var compares = new KvCompare[reader.Count(reader.Remaining / LeastCompareBytes)];
+        var compares = new KvCompare[reader.ReadCount(reader.Remaining / LeastCompareBytes)];
         for (int i = 0; i < compares.Length; i++) { compares[i] = ReadCompare(ref reader, payload); }
 
         return ReadOps(ref reader, payload, depth) is { } success && ReadOps(ref reader, payload, depth) is { } failure
@@ -620,7 +622,7 @@ public abstract partial record KvCommand
 
     private static Op[]? ReadOps(ref ByteReader reader, ReadOnlyMemory<byte> payload, int depth)
     {
-        var operations = new Op[reader.Count(reader.Remaining / LeastOpBytes)];
+        var operations = new Op[reader.ReadCount(reader.Remaining / LeastOpBytes)];
         for (int i = 0; i < operations.Length; i++)
         {
             if (Read(ref reader, payload, depth + 1) is not Op operation || reader.Failed) { return null; }

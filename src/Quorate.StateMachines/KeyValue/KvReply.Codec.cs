@@ -267,7 +267,7 @@ public abstract partial record KvReply
 
     private static ImmutableArray<KvAlarm> ReadAlarms(ref ByteReader reader)
     {
-        var alarms = new KvAlarm[reader.Count(reader.Remaining / LeastAlarmBytes)];
+        var alarms = new KvAlarm[reader.ReadCount(reader.Remaining / LeastAlarmBytes)];
         for (int i = 0; i < alarms.Length; i++) { alarms[i] = new KvAlarm(reader.U64(), unchecked((KvAlarmType)reader.VarInt())); }
         return ImmutableCollectionsMarshal.AsImmutableArray(alarms);
     }
@@ -275,7 +275,7 @@ public abstract partial record KvReply
     private static Txn? ReadTxn(ref ByteReader reader, ReadOnlyMemory<byte> bytes, int depth)
     {
         bool succeeded = reader.Bool();
-        int count = reader.Count(reader.Remaining / LeastReplyBytes);
+        int count = reader.ReadCount(reader.Remaining / LeastReplyBytes);
         ImmutableArray<KvReply>.Builder responses = ImmutableArray.CreateBuilder<KvReply>(count);
         for (int i = 0; i < count; i++)
         {

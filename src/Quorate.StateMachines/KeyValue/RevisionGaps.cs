@@ -91,7 +91,7 @@ public readonly record struct RevisionGaps(ImmutableArray<RevisionGap> All)
         var reader = new ByteReader(value);
         for (long before = 0; reader.Remaining > 0; before = gaps[^1].First - 1)
         {
-            var gap = new RevisionGap(reader.Count(int.MaxValue), (long)reader.VarUInt(), (long)reader.VarUInt());
+            var gap = new RevisionGap(reader.ReadCount(int.MaxValue), (long)reader.VarUInt(), (long)reader.VarUInt());
             if (reader.Failed || gap.Last < before || gap.First <= gap.Last)
             {
                 throw new InvalidDataException("The gaps between revisions are malformed.");

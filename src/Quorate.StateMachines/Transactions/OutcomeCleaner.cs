@@ -33,7 +33,7 @@ internal sealed class OutcomeCleaner
     private byte[] Step(ReadOnlySpan<byte> position, long clock, IStoreWriter store)
     {
         var from = new ByteReader(position);
-        int area = position.IsEmpty ? 0 : from.Count(Areas - 1);
+        int area = position.IsEmpty ? 0 : from.ReadCount(Areas - 1);
         ReadOnlySpan<byte> id = from.Raw(from.Remaining);
         (List<byte[]> expired, byte[]? next, int left) = ([], null, RowsPerStep);
         for (int end = Math.Min(area + AreasPerStep, Areas); area < end && next is null; area++, id = default)

@@ -85,7 +85,7 @@ public sealed record PartRead(ReadOnlyMemory<byte> Part, ShardMark? Since, int R
     /// <summary>Reads another member's request.</summary>
     public static PartRead Read(ref ByteReader reader) => new(
         TransactionCodec.Copy(ref reader), reader.Bool() ? ShardMark.Read(ref reader) : null,
-        reader.Count(int.MaxValue), reader.U64());
+        reader.ReadCount(int.MaxValue), reader.U64());
 
     /// <summary>Writes it for another member.</summary>
     public void Write(ByteWriter writer)

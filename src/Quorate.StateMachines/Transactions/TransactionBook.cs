@@ -144,7 +144,7 @@ public sealed class TransactionBook : IShardTransactions
         StepOrder.IsInTurn(Decode(command), store, others);
 
     /// <inheritdoc/>
-    public bool HasStep(ShardDependency fact, IReadView view) => StepOrder.HasStep(fact, view);
+    public bool HasStep(ShardDependency dependency, IReadView view) => StepOrder.HasStep(dependency, view);
 
     /// <inheritdoc/>
     public void RecordWriteDuringPause(LogIndex entry, IStoreWriter store)
@@ -358,7 +358,7 @@ public sealed class TransactionBook : IShardTransactions
     {
         TransactionStatus status = parts.Run(command, part, run, store, results);
         if (status == TransactionStatus.ConditionFailed
-            && parts.LockOfCondition(part, new ByteReader(results.Written).Count(int.MaxValue)) is { } name)
+            && parts.LockOfCondition(part, new ByteReader(results.Written).ReadCount(int.MaxValue)) is { } name)
         {
             NoteConflict(name, isLocked: false, command.StampedAt);
         }

@@ -13,7 +13,7 @@ internal static class TransactionCodec
     public static ImmutableArray<T> List<T>(ref ByteReader reader, ItemReader<T> read)
     {
         ImmutableArray<T>.Builder items = ImmutableArray.CreateBuilder<T>();
-        for (int left = reader.Count(reader.Remaining); left > 0 && !reader.Failed; left--)
+        for (int left = reader.ReadCount(reader.Remaining); left > 0 && !reader.Failed; left--)
         {
             items.Add(read(ref reader));
         }

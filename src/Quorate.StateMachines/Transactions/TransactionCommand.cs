@@ -54,7 +54,7 @@ public abstract record TransactionCommand
             Kind.Prepare => new Prepare(
                 AttemptId.Read(ref reader), reader.U64(), new(reader.VarUInt()), TransactionCodec.Copy(ref reader))
             {
-                ResultLimit = reader.Remaining > 0 ? reader.Count(int.MaxValue) : null,
+                ResultLimit = reader.Remaining > 0 ? reader.ReadCount(int.MaxValue) : null,
                 Reservation = reader.Remaining > 0 ? Settlement.Read(ref reader) : null,
             },
             Kind.Decide => ReadDecide(ref reader),
@@ -84,7 +84,7 @@ public abstract record TransactionCommand
 
     private static Recall ReadRecall(ref ByteReader reader)
     {
-        (ClientId id, int slot) = (ClientId.Read(ref reader), reader.Count(SlotRange.Count - 1));
+        (ClientId id, int slot) = (ClientId.Read(ref reader), reader.ReadCount(SlotRange.Count - 1));
         return new(id with { Owner = reader.Remaining > 0 ? reader.U64() : 0 }, slot);
     }
 
@@ -94,13 +94,13 @@ public abstract record TransactionCommand
         {
             Participants = TransactionCodec.List(ref reader, Participant.Read),
         };
-        int fields = reader.Count(HasClient | HasReservation | HasOwner);
+        int fields = reader.ReadCount(HasClient | HasReservation | HasOwner);
         return decide with
         {
             Reservation = (fields & HasReservation) == 0 ? null : Settlement.Read(ref reader),
             Client = (fields & HasClient) == 0 ? null : new(
                 ClientId.Read(ref reader) with { Owner = (fields & HasOwner) == 0 ? 0 : reader.U64() },
-                reader.Count(SlotRange.Count - 1), TransactionCodec.Copy(ref reader),
+                reader.ReadCount(SlotRange.Count - 1), TransactionCodec.Copy(ref reader),
                 (TransactionStatus)reader.U8(), TransactionCodec.List(ref reader, PartResult.Read)),
             Cursor = reader.Remaining > 0 ? RelayCursor.Read(ref reader) : null,
         };

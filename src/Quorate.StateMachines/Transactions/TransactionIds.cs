@@ -61,7 +61,7 @@ public readonly record struct OutcomePlace(ShardId Keyspace, int Slot)
     }
 
     internal static OutcomePlace Read(ref ByteReader reader) =>
-        new(new(reader.VarUInt()), reader.Count(SlotRange.Count - 1));
+        new(new(reader.VarUInt()), reader.ReadCount(SlotRange.Count - 1));
 
     internal void Write(ByteWriter writer)
     {

@@ -146,7 +146,11 @@ public static class FailedConditions
     public static List<int> Read(ReadOnlySpan<byte> results)
     {
         var positions = new List<int>();
-        for (var reader = new ByteReader(results); reader.Remaining > 0;) { positions.Add(reader.Count(int.MaxValue)); }
+        for (var reader = new ByteReader(results); reader.Remaining > 0;)
+        {
+            positions.Add(reader.ReadCount(int.MaxValue));
+        }
+
         return positions;
     }
 }

@@ -95,7 +95,7 @@ public readonly record struct PreparedPart(
     public ReadOnlyMemory<byte> ReadPayload(IStoreReader store) => StoredPart.Find(store, Attempt)!.Part;
 
     internal static PreparedPart Read(AttemptId attempt, ref ByteReader reader) =>
-        new(attempt, new(reader.VarUInt()), new(reader.VarUInt()), reader.VarInt(), reader.Count(int.MaxValue));
+        new(attempt, new(reader.VarUInt()), new(reader.VarUInt()), reader.VarInt(), reader.ReadCount(int.MaxValue));
 }
 
 /// <summary>The row of a prepared part. It does not list the names of <see cref="PackedLocks"/>.</summary>

@@ -17,7 +17,7 @@ internal sealed record EngineContext(IFileSystem Files, string Directory, Engine
     public bool SeparatesLargeValues { get; init; }
 
     // The hashes of key ranges from the last backup, which let the next backup skip unchanged ranges.
-    public RangeNotes Notes { get; } = new();
+    public RangeDigestCache DigestCache { get; } = new();
 
     // Maps recent Raft log indexes to the engine's sequence numbers.
     public PublishHistory Publishes { get; } = new();
@@ -55,12 +55,12 @@ internal sealed record TableChange(
 internal sealed class FlushJob : EngineJob
 {
     private readonly MemTable _memTable;
-    private readonly RangeNotes _notes;
+    private readonly RangeDigestCache _digestCache;
 
     public FlushJob(EngineContext context, MemTable memTable, LogPosition position, ulong number)
     {
         _memTable = memTable;
-        _notes = context.Notes;
+        _digestCache = context.DigestCache;
         Position = position;
         Outputs = new(context, level: 0, number, reservedNumbers: 1);
         memTable.Acquire();
@@ -78,7 +78,7 @@ internal sealed class FlushJob : EngineJob
         {
             Outputs.RangeTombstones = _memTable.ReadRanges();
             var cursor = new MemTableCursor(_memTable, ulong.MaxValue);
-            RangeWriteTracker writes = _notes.BeginFlush();
+            RangeWriteTracker writes = _digestCache.BeginFlush();
             for (cursor.SeekFirst(); cursor.IsValid; cursor.Next())
             {
                 Outputs.Add(cursor, isDeleted: false);
@@ -86,7 +86,7 @@ internal sealed class FlushJob : EngineJob
             }
 
             _memTable.AddRangesTo(writes);
-            _notes.EndFlush(writes);
+            _digestCache.EndFlush(writes);
             Outputs.Finish();
         }
         catch
@@ -127,7 +127,7 @@ internal sealed class CompactJob : EngineJob
         Outputs = new(context, compaction.ToLevel, firstNumber, reservedNumbers)
         {
             SkippedTables = compaction.Skipped,
-            MaxStreak = compaction.SplitsAtStreaks ? context.Options.MinSkippableRecords : long.MaxValue,
+            MaxStreak = compaction.CutsAfterSingleLevelSequences ? context.Options.MinSkippableRecords : long.MaxValue,
         };
         tables.Acquire();
     }

@@ -118,7 +118,7 @@ internal sealed class KeyRanges
     // Returns null unless the ranges are non-empty and sorted, and neither overlap nor touch.
     public static KeyRanges? TryRead(ref ByteReader reader)
     {
-        var ranges = new KeyRange[reader.Count(reader.Remaining / 2)];
+        var ranges = new KeyRange[reader.ReadCount(reader.Remaining / 2)];
         ReadOnlySpan<byte> end = default;
         for (int i = 0; i < ranges.Length; i++)
         {

@@ -17,7 +17,7 @@ public sealed partial class StorageEngine
     private readonly List<TableChange> _pendingChanges = [];  // Finished changes that await a manifest edit.
     private readonly List<EngineFile> _obsoleteFiles = [];    // Obsolete files without references. Guarded by _gate.
     private readonly List<ulong> _orphanNumbers = [];       // The numbers of files that failed jobs may have created.
-    private readonly GarbageScheduler _reclaimer;
+    private readonly GarbageScheduler _garbageScheduler;
 
     // The immutable memtables that were rotated in the middle of a command, and so contain unpublished writes.
     private readonly List<MemTable> _spilled = [];
@@ -25,7 +25,7 @@ public sealed partial class StorageEngine
 
     // The tables that the manifest lists, kept while a spill prevents updates of the manifest; otherwise null.
     private TableSet? _manifestTables;
-    private TableSet? _tablesWithoutWork; // The last set of tables that needed no size-triggered compaction.
+    private TableSet? _tablesNeedingNoCompaction; // The last set of tables that needed no size-triggered compaction.
     private ulong _nextFile; // Greater than every used or reserved file number. It never decreases.
 
     // The file numbers from _level0Next up to _level0End are reserved just below the file number of the running flush.
@@ -52,7 +52,7 @@ public sealed partial class StorageEngine
     private bool _isFlushing;
     // True while a change that removes tables is in progress. At most one such change runs at a time.
     private bool _isCompacting;
-    private bool _wasPurgeLast; // The last rewrite that was started was a purge, not a compaction.
+    private bool _wasLastRewritePurge; // The last rewrite that was started was a purge, not a compaction.
     private bool _isWritingManifest;     // A ManifestJob is running. Only its completion changes _tables.
     private bool _hasEditFailed;
     private bool _isCleaning;
@@ -82,7 +82,7 @@ public sealed partial class StorageEngine
     /// <param name="erasure">Which unreferenced values must also be erased from the value files.</param>
     public void RequestFullCompaction(ValueErasure erasure = ValueErasure.None)
     {
-        if (erasure != ValueErasure.None) { _reclaimer.RequestErasure(erasure); }
+        if (erasure != ValueErasure.None) { _garbageScheduler.RequestErasure(erasure); }
         RequestFlush();
         _fullCompactAfter = Applied.Index;
     }
@@ -100,8 +100,9 @@ public sealed partial class StorageEngine
     public void CheckForGarbage(bool filterDropsMore, bool isShortOfSpace)
     {
         if (_isDisposed) { return; }
-        if (filterDropsMore) { _reclaimer.OnDeletion(); }
-        _reclaimer.StartPassIfDue(_writtenBytes + ActiveBytes, DiskBytes + UnflushedBytes, Records, isShortOfSpace);
+        if (filterDropsMore) { _garbageScheduler.OnDeletion(); }
+        _garbageScheduler.StartPassIfDue(
+            _writtenBytes + ActiveBytes, DiskBytes + UnflushedBytes, Records, isShortOfSpace);
         _writtenBytes = -ActiveBytes;
         _deadRuns.DropIfUnused();
     }
@@ -128,12 +129,13 @@ public sealed partial class StorageEngine
 
     // True if GC has priority over compactions. GC never has priority during a spill, because GC pauses while
     // unpublished writes are flushed, and the spilling command may be waiting for a compaction.
-    private bool GcHasPriority => !IsSpilling && _reclaimer.IsPassActive && _reclaimer.HasPriority(Pressure);
+    private bool GcHasPriority =>
+        !IsSpilling && _garbageScheduler.IsPassActive && _garbageScheduler.HasPriority(Pressure);
 
     // True if value-file GC runs before the next compaction. Under a load at which a compaction is always due,
     // value-file GC and compactions alternate, so that the garbage stays bounded.
     private bool ValueGcHasPriority =>
-        !IsSpilling && (!_wasPurgeLast || _tables.Level0Runs < _context.Options.Level0Files);
+        !IsSpilling && (!_wasLastRewritePurge || _tables.Level0Runs < _context.Options.Level0Files);
 
     // A job captures the cluster's feature level when the job is created, so its file formats do not change while it
     // runs.
@@ -193,7 +195,7 @@ public sealed partial class StorageEngine
     /// </returns>
     public bool TryExcludeCorruptFile(CorruptFileException damage) =>
         _tables.Values.Files.FirstOrDefault(file => file.Path == damage.FilePath) is { } damaged
-        && _reclaimer.ExcludeCorruptFile(damaged.Number);
+        && _garbageScheduler.ExcludeCorruptFile(damaged.Number);
 
     /// <summary>
     /// Pins the files of the flushed state as a checkpoint. The Raft log still has the entries after the checkpoint's
@@ -232,7 +234,7 @@ public sealed partial class StorageEngine
         (MemTable table, LogPosition position) = _immutables[0];
         if (table.Count > 0)
         {
-            if (_tables.Level0Runs > 1 || _reclaimer.IsPassActive)
+            if (_tables.Level0Runs > 1 || _garbageScheduler.IsPassActive)
             {
                 _level0End = _nextFile += (ulong)Compaction.FileNumbersFor(_tables.BytesOf(0), _context.Options);
             }
@@ -257,12 +259,12 @@ public sealed partial class StorageEngine
 
         if (MoveLevelsDown() || DropRangeDeletedFiles() || GcHasPriority) { return null; }
         Compaction? compaction = _compactAllRequested ? CompactionPicker.PickAll(_tables)
-            : _tablesWithoutWork == _tables ? null
+            : _tablesNeedingNoCompaction == _tables ? null
             : CompactionPicker.Pick(_tables, _context.Options);
         bool isRewrite = compaction is null || _compactAllRequested;
         if (compaction is null)
         {
-            _tablesWithoutWork = _tables;
+            _tablesNeedingNoCompaction = _tables;
             compaction = NextFullCompactionStep()
                 ?? CompactionPicker.PickForRangeDeletedValues(_tables)
                 ?? CompactionPicker.PickMostlyRangeDeleted(_tables);
@@ -284,7 +286,7 @@ public sealed partial class StorageEngine
             filter = _context.Keys.CreateFilter(flushed);
         }
 
-        (_isCompacting, _wasPurgeLast) = (true, false);
+        (_isCompacting, _wasLastRewritePurge) = (true, false);
         if (compaction.IsTrivialMove && filter is null && !isRewrite && !compaction.HasObsoleteDeletions)
         {
             Probes.FileMoved.Hit();
@@ -297,7 +299,7 @@ public sealed partial class StorageEngine
         ref ulong next = ref (isDuringFlush ? ref _level0Next : ref _nextFile);
         var job = new CompactJob(JobContext, _tables, compaction, filter, next, (int)reserved)
         {
-            DamagedValueFiles = _reclaimer.DamagedValueFiles,
+            DamagedValueFiles = _garbageScheduler.DamagedValueFiles,
         };
         next += reserved;
         // The full compaction must also move these outputs down.
@@ -315,8 +317,12 @@ public sealed partial class StorageEngine
     private bool MoveLevelsDown()
     {
         int distance = 0;
-        while (distance < TableSet.Bottom && _tables.Levels[TableSet.Bottom - distance].IsEmpty) { distance++; }
-        if (distance is 0 or TableSet.Bottom) { return false; }
+        while (distance < TableSet.BottomLevel && _tables.Levels[TableSet.BottomLevel - distance].IsEmpty)
+        {
+            distance++;
+        }
+
+        if (distance is 0 or TableSet.BottomLevel) { return false; }
         _isCompacting = true;
         IEnumerable<(int Level, TableFile Table)> moved = _tables.Levels.Skip(1).SelectMany((level, above) => level.Select(table => (above + 1 + distance, table)));
         _pendingChanges.Add(new TableChange([.. _tables.Levels.Skip(1).SelectMany(level => level)], [.. moved]));
@@ -326,9 +332,9 @@ public sealed partial class StorageEngine
     // Removes the files that newer range tombstones cover entirely. Such files do not have to be read.
     private bool DropRangeDeletedFiles()
     {
-        if (_tables.Hidden.IsEmpty) { return false; }
+        if (_tables.FullyRangeDeletedFiles.IsEmpty) { return false; }
         _isCompacting = true;
-        _pendingChanges.Add(new TableChange(_tables.Hidden, []));
+        _pendingChanges.Add(new TableChange(_tables.FullyRangeDeletedFiles, []));
         return true;
     }
 
@@ -344,9 +350,9 @@ public sealed partial class StorageEngine
                 return compaction;
             }
 
-            if (_fullCompactLevel == TableSet.Bottom && _fullCompactAfter is null)
+            if (_fullCompactLevel == TableSet.BottomLevel && _fullCompactAfter is null)
             {
-                _reclaimer.OnFullCompactionDone(_tables);
+                _garbageScheduler.OnFullCompactionDone(_tables);
             }
         }
 
@@ -355,7 +361,7 @@ public sealed partial class StorageEngine
 
     private SampleJob? NextSampleJob()
     {
-        if (IsSpilling || _reclaimer.NextSample(Flushed.Index, DiskBytes) is not { } sample) { return null; }
+        if (IsSpilling || _garbageScheduler.NextSample(Flushed.Index, DiskBytes) is not { } sample) { return null; }
         IsIdle = false;
         if (sample.WithMemory) { _state.Acquire(); }
         ReadView view = sample.WithMemory
@@ -366,22 +372,22 @@ public sealed partial class StorageEngine
 
     private PurgeJob? NextPurge(bool onlyValues = false)
     {
-        if (_isCompacting || (!_reclaimer.IsPassActive && _tables.Values.DeadBytes == 0)) { return null; }
+        if (_isCompacting || (!_garbageScheduler.IsPassActive && _tables.Values.DeadBytes == 0)) { return null; }
         using (LockScope.Enter(_gate))
         {
             // Delete obsolete files first, because the purge may need their space. Value-file GC waits for the deletion
             // only if space is low, because otherwise a steady stream of compactions would starve value-file GC.
-            bool mayWait = !onlyValues || _reclaimer.NeedsSpace;
+            bool mayWait = !onlyValues || _garbageScheduler.NeedsSpace;
             if (mayWait && (_isCleaning || _obsoleteFiles.Count + _orphanNumbers.Count > 0)) { return null; }
         }
 
-        var next = onlyValues ? _reclaimer.NextValuePurge(_tables) : _reclaimer.NextPurge(_tables);
+        var next = onlyValues ? _garbageScheduler.NextValuePurge(_tables) : _garbageScheduler.NextPurge(_tables);
         if (next is not { } purge) { return null; }
 
         // An output in level 0 needs a lower number than the file of a running flush.
         bool isDuringFlush = purge.Level == 0 && _isFlushing;
         if (isDuringFlush && _level0Next == _level0End) { return null; }
-        (_isCompacting, _wasPurgeLast) = (true, true);
+        (_isCompacting, _wasLastRewritePurge) = (true, true);
         int reserved = isDuringFlush ? 1 : 1 + (int)(purge.Table.ValueBytes / _context.Options.FileBytes);
         ulong number = isDuringFlush ? _level0Next++ : _nextFile;
         if (!isDuringFlush) { _nextFile += (ulong)reserved; }
@@ -439,7 +445,7 @@ public sealed partial class StorageEngine
     private void CompleteCompaction(CompactJob job, bool failed)
     {
         Compaction compaction = job.Compaction;
-        _reclaimer.OnCompactionDone(failed);
+        _garbageScheduler.OnCompactionDone(failed);
         if (AcceptOutputs(job.Outputs, failed))
         {
             CompactedBytes += job.Outputs.Bytes;
@@ -451,12 +457,12 @@ public sealed partial class StorageEngine
 
     private void CompleteSampleJob(SampleJob job, bool failed)
     {
-        if (!_isDisposed && _reclaimer.OnSampleDone(job, failed, Applied.Index)) { RequestFlush(); }
+        if (!_isDisposed && _garbageScheduler.OnSampleDone(job, failed, Applied.Index)) { RequestFlush(); }
     }
 
     private void CompletePurge(PurgeJob job, bool failed)
     {
-        _reclaimer.OnPurgeDone(failed);
+        _garbageScheduler.OnPurgeDone(failed);
         if (AcceptOutputs(job.Outputs, failed))
         {
             Probes.Purged.Hit();

@@ -8,7 +8,7 @@ public sealed partial class StorageEngine
     private const int MinLookups = 1000; // The minimum number of lookups between two sizing decisions.
 
     // The cache grows if it has more than one avoidable miss per this many lookups.
-    private const int LookupsPerMiss = 64;
+    private const int LookupsPerAvoidableMiss = 64;
     // The cache is freed after this many calls of TuneRecordCache without a sizing decision.
     private const int MaxIdleCalls = 1000;
 
@@ -36,7 +36,7 @@ public sealed partial class StorageEngine
             return;
         }
 
-        bool isTooSmall = _recordCache is null || _counts.Avoidable > _counts.Lookups / LookupsPerMiss;
+        bool isTooSmall = _recordCache is null || _counts.Avoidable > _counts.Lookups / LookupsPerAvoidableMiss;
         bool mostLookupsMiss = _counts.Added > _counts.Lookups / 2;
         (_counts, _idleCalls) = (default, 0);
         if (!isTooSmall) { return; }

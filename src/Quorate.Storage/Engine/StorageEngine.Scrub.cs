@@ -4,7 +4,7 @@ namespace Quorate.Storage.Engine;
 public sealed partial class StorageEngine
 {
     // The position of the start of a file. A step that begins at this position also verifies the file's metadata.
-    private readonly byte[] _scrubStart = [];
+    private readonly byte[] _scrubFileStart = [];
 
     // The EngineFile.SortKey of the current file. Files with lower sort keys have been verified in this pass.
     private ulong _scrubSortKey;
@@ -22,7 +22,7 @@ public sealed partial class StorageEngine
     {
         _scrubSortKey = 0;
         _scrubEnd = 2 * _nextFile;
-        _scrubPosition = _scrubStart;
+        _scrubPosition = _scrubFileStart;
     }
 
     /// <summary>
@@ -45,7 +45,7 @@ public sealed partial class StorageEngine
         }
 
         // Begin at the start of the file unless it is the partly verified file, which may have been deleted meanwhile.
-        if (next.SortKey != _scrubSortKey) { _scrubPosition = _scrubStart; }
+        if (next.SortKey != _scrubSortKey) { _scrubPosition = _scrubFileStart; }
         _scrubSortKey = next.SortKey;
         _isScrubbing = true;
         return new ScrubJob(next, _scrubPosition, bytes);
@@ -60,7 +60,7 @@ public sealed partial class StorageEngine
         // The caller has already received the error of a failed step, so the pass continues with the next file.
         if (failed || job.ResumePosition is null)
         {
-            (_scrubSortKey, _scrubPosition) = (_scrubSortKey + 1, _scrubStart);
+            (_scrubSortKey, _scrubPosition) = (_scrubSortKey + 1, _scrubFileStart);
         }
         else { _scrubPosition = job.ResumePosition; }
     }

@@ -37,7 +37,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     private bool _isDisposed;
 
     // Keeps the results of the owner's reads valid while a long command is paused.
-    private readonly SuspendedReads _suspended = new();
+    private readonly SuspendedReads _suspendedReads = new();
     private MemTable _active;
 
     // The sequence number of the last write. It restarts at 0 when the engine is opened, because files do not store
@@ -50,7 +50,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         _readers = new(context);
         _ownerReader = new(context.Keys, _readers.Counter, isWriterThread: true);
         _deadRuns = new(() => _sequence);
-        _reclaimer = new(context.Options);
+        _garbageScheduler = new(context.Options);
         _manifest = manifest;
         _nextFile = recovered.NextFile;
         _tables = tables;
@@ -68,7 +68,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// <summary>
     /// True while the block cache misses often and reads wait for the disk, so that <see cref="PrefetchFor"/> helps.
     /// </summary>
-    public bool IsDiskBound => _readers.ReadsDisk;
+    public bool IsDiskBound => _readers.IsDiskBound;
 
     /// <summary>The number of calls of <see cref="PrefetchFor"/> since the engine was opened.</summary>
     public long Prefetches { get; private set; }
@@ -224,7 +224,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
         // Keys that start with a zero byte hold replication metadata, which is written even when a shard is idle. Such
         // puts therefore do not count as activity for garbage collection.
-        if (key[0] != 0) { _reclaimer.OnPut(); }
+        if (key[0] != 0) { _garbageScheduler.OnPut(); }
         WriteObserver?.Invoke(key, key.Length + head.Length + tail.Length);
         _active.Stage(++_sequence, key, head, isTombstone: false, tail);
     }
@@ -234,7 +234,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     {
         Invariant.Holds(key.Length > 0, $"an empty key");
         _recordCache?.Invalidate(RecordCache.HashOf(key), _sequence + 1);
-        _reclaimer.OnDeletion();
+        _garbageScheduler.OnDeletion();
         WriteObserver?.Invoke(key, key.Length);
         _active.Stage(++_sequence, key, default, isTombstone: true);
     }
@@ -250,7 +250,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         ReadOnlySpan<byte> from = _deadRuns.EndOfRun(lower);
         if (from.SequenceCompareTo(upper) >= 0) { return; }
         _recordCache?.InvalidateRange(from, upper, _sequence + 1);
-        _reclaimer.OnDeletion();
+        _garbageScheduler.OnDeletion();
         int skips = _active.DeleteRange(++_sequence, from, upper);
         _deadRuns.CountSkips(skips);
         if (skips < DeadRunIndex.MinSkips) { return; }
@@ -284,7 +284,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
 
         preSpillState?.Release();
         _ownerReader.Release();
-        _suspended.Release();
+        _suspendedReads.Release();
 
         // Spilled writes become durable with the next flush that ends at a publish.
         if (_flushRequested || preSpillState is not null || IsMemTableFull) { RotateMemTable(); }
@@ -316,7 +316,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
     /// </summary>
     public void Suspend()
     {
-        _suspended.Pin(OwnerState, _sequence);
+        _suspendedReads.Pin(OwnerState, _sequence);
         if (!IsMemTableFull || _sequence == _publishedSequence) { return; }
         if (_publishedState is null)
         {
@@ -378,7 +378,7 @@ public sealed partial class StorageEngine : IStoreWriter, IDisposable
         foreach (EngineFile file in unused) { file.Close(); }
         foreach (TableChange change in _pendingChanges) { change.ReleaseAdded(); }
         _pendingChanges.Clear();
-        _suspended.Release();
+        _suspendedReads.Release();
         _publishedState?.Release();
         _manifestTables?.Release();
         _state.Release();

@@ -12,12 +12,12 @@ public sealed partial class WriteAheadLog
 
     // If the average number of bytes per sync is at least this value, segments are preallocated with fallocate instead
     // of being filled with zeros. Zero-filling speeds up only smaller syncs.
-    private const int BulkSyncBytes = 48 * 1024;
+    private const int MinSyncBytesForFallocate = 48 * 1024;
 
     // The read size for copying live entries. It is small, because the batches of a mostly idle shard lie far apart.
     private const int CopyWindowBytes = 16 * 1024;
-    private const string JobFileName = "next.tmp";
-    private const string InlineFileName = "short.tmp";
+    private const string JobTempFileName = "next.tmp";
+    private const string ForegroundTempFileName = "short.tmp";
 
     // The index in _segments of the first needed segment. The next sync frees the earlier segments.
     private int _firstLiveIndex;
@@ -27,7 +27,7 @@ public sealed partial class WriteAheadLog
 
     // The length of the last segment that a SegmentJob had not finished creating when the log needed it.
     private long _lateSegmentBytes;
-    private long _periodBytes; // The bytes written since the last periodic check for shrinking.
+    private long _bytesSinceShrinkCheck; // The bytes written since the last periodic check for shrinking.
     private bool _isShrinking;
 
     // True if TryShrink may still try to switch to a short segment. Each periodic check for shrinking allows one
@@ -85,7 +85,7 @@ public sealed partial class WriteAheadLog
         {
             // Computed before RemoveSurplusSpares lowers DiskBytes, so that the segments of a busy log grow.
             long nextBytes = _nextSegment is null ? NextSegmentBytes : 0;
-            DeleteAndPrepare(RemoveSurplusSpares(), nextBytes);
+            DeleteSurplusAndPrepareNext(RemoveSurplusSpares(), nextBytes);
             if (!UsesBackgroundJobs && _segments.Count - 1 >= _options.MaxSegmentsBehind) { MaybeCopyOldest(); }
         }
         catch
@@ -99,12 +99,12 @@ public sealed partial class WriteAheadLog
     /// Decides whether the log should shrink, and must be called periodically. If little was written since the previous
     /// call, and the log is much larger than the amount written, this method enables <see cref="TryShrink"/>.
     /// </summary>
-    public void EndPeriod()
+    public void CheckForShrinking()
     {
-        _isShrinking = _maySwitchToShortSegment = _periodBytes < Math.Min(
+        _isShrinking = _maySwitchToShortSegment = _bytesSinceShrinkCheck < Math.Min(
             _options.SegmentBytes / 8, _options.MinSegmentBytes)
-            && DiskBytes > 4 * Math.Max(_options.MinSegmentBytes, _periodBytes);
-        _periodBytes = 0;
+            && DiskBytes > 4 * Math.Max(_options.MinSegmentBytes, _bytesSinceShrinkCheck);
+        _bytesSinceShrinkCheck = 0;
     }
 
     /// <summary>
@@ -135,7 +135,7 @@ public sealed partial class WriteAheadLog
     private bool TryDeleteSpares()
     {
         if (_spares.Count == 0) { return false; }
-        DeleteAndPrepare([.. _spares]);
+        DeleteSurplusAndPrepareNext([.. _spares]);
         _spares.Clear();
         return true;
     }
@@ -188,7 +188,7 @@ public sealed partial class WriteAheadLog
     // thread, because the segments are short then, and a deletion must free its space immediately.
     private bool UsesBackgroundJobs => StartJob is not null && !_isLowOnSpace;
 
-    private bool UsesFallocate => _bytesPerSync >= BulkSyncBytes;
+    private bool UsesFallocate => _bytesPerSync >= MinSyncBytesForFallocate;
 
     // The normal length of a new segment: the size of all existing segments together, or twice _lateSegmentBytes if
     // that is greater, up to SegmentBytes. A small log thus avoids preallocating two full segments (128 MiB by
@@ -237,7 +237,7 @@ public sealed partial class WriteAheadLog
             Invariant.Holds(length <= int.MaxValue, $"a segment of {length} bytes");
             if (length > _options.SegmentBytes) { Probes.LargeSegment.Hit(); }
             PrepareSegmentThatFits(length, minBytes);
-            if (!UsesBackgroundJobs) { DeleteAndPrepare(RemoveSurplusSpares()); }
+            if (!UsesBackgroundJobs) { DeleteSurplusAndPrepareNext(RemoveSurplusSpares()); }
         }
 
         if (_file is not null) { _unsyncedFiles.Add(_file); }
@@ -284,7 +284,7 @@ public sealed partial class WriteAheadLog
         }
         else
         {
-            string tempPath = $"{_directory}/{InlineFileName}";
+            string tempPath = $"{_directory}/{ForegroundTempFileName}";
             SegmentJob.CreateFile(_files, tempPath, length, UsesFallocate);
             _files.Rename(tempPath, path);
         }
@@ -329,7 +329,7 @@ public sealed partial class WriteAheadLog
 
     // Deletes the surplus segments. If background jobs are in use, a job deletes them, and also creates a segment of
     // nextBytes bytes unless nextBytes is 0.
-    private void DeleteAndPrepare(WalSegment[] surplus, long nextBytes = 0)
+    private void DeleteSurplusAndPrepareNext(WalSegment[] surplus, long nextBytes = 0)
     {
         if (!UsesBackgroundJobs)
         {
@@ -337,7 +337,7 @@ public sealed partial class WriteAheadLog
         }
         else if (nextBytes > 0 || surplus.Length > 0)
         {
-            WalSegment? created = nextBytes > 0 ? new(0, $"{_directory}/{JobFileName}", nextBytes) : null;
+            WalSegment? created = nextBytes > 0 ? new(0, $"{_directory}/{JobTempFileName}", nextBytes) : null;
             StartJob!(_job = new(_files, created, UsesFallocate, surplus));
         }
     }

@@ -35,7 +35,7 @@ public sealed partial class WriteAheadLog : IDisposable
     private WalPosition _end;       // The end of the last written batch. It never decreases.
     private WalPosition _synced; // Everything before this position is durable. Invariant: _synced <= _end.
     // The sequence number of the first needed segment, as recorded in the last batch header. It never decreases.
-    private ulong _firstLive;
+    private ulong _firstLiveSequence;
     private ulong _highestSequence; // No segment has a higher number. It never decreases.
     private long _unsyncedBytes;
     private long _bytesPerSync; // A moving average of the bytes written per sync.
@@ -224,7 +224,7 @@ public sealed partial class WriteAheadLog : IDisposable
     // Starts a new segment. Nothing that recovery relied on is changed until the new segment's first batch is durable.
     private void StartAfterRecovery(LogRecovery recovered)
     {
-        string tempPath = $"{_directory}/{JobFileName}";
+        string tempPath = $"{_directory}/{JobTempFileName}";
         if (_files.Exists(tempPath)) { _files.Delete(tempPath); }
         _files.SyncDirectory(_directory);
         _controlBatch.Clear();
@@ -256,8 +256,9 @@ public sealed partial class WriteAheadLog : IDisposable
         }
 
         ulong firstLive = _segments[_firstLiveIndex].Sequence;
-        Invariant.Holds(firstLive >= _firstLive, $"segment {firstLive} is needed again, after {_firstLive}");
-        _firstLive = firstLive;
+        Invariant.Holds(
+            firstLive >= _firstLiveSequence, $"segment {firstLive} is needed again, after {_firstLiveSequence}");
+        _firstLiveSequence = firstLive;
         var position = new WalPosition(CurrentSegment.Sequence, CurrentSegment.End);
         Invariant.Holds(_synced <= _end && _end <= position, $"a batch at {position}, end {_end}, synced {_synced}");
         var header = new BatchHeader
@@ -268,7 +269,7 @@ public sealed partial class WriteAheadLog : IDisposable
             Position = position,
             PreviousEnd = _end,
             Synced = _synced,
-            FirstLiveSegment = _firstLive,
+            FirstLiveSegment = _firstLiveSequence,
             SegmentBytes = (uint)CurrentSegment.Length,
             BodyBytes = (uint)BodyBytesOf(batch),
             BodyCrc = batch.WriteChecksums(),
@@ -279,7 +280,7 @@ public sealed partial class WriteAheadLog : IDisposable
         _file!.Write(
             position.Offset,
             _cipher is null ? batch.Encode(header, bytes) : _cipher.Encrypt(header, batch.Body, bytes));
-        _periodBytes += header.End - CurrentSegment.End;
+        _bytesSinceShrinkCheck += header.End - CurrentSegment.End;
         _unsyncedBytes += batch.Bytes;
         CurrentSegment.End = (uint)header.End;
         _end = new WalPosition(CurrentSegment.Sequence, CurrentSegment.End);

@@ -35,7 +35,7 @@ internal static class ChunkAudit
             static _ => { }, new Dictionary<ShardId, LogEntry>());
         foreach ((ShardId shard, ReplicaId self, IChunkLayout layout) in volumes)
         {
-            if (node.Find(shard) is not { HasLeft: false }) { continue; }
+            if (node.Find(shard) is not { WasRemoved: false }) { continue; }
             using IReadView view = node.OpenView(shard);
             foreach (string? damage in layout.Verify(files, ChunkDirectory.Of(shard), view, self))
             {

@@ -22,7 +22,7 @@ public sealed partial class PlatformTests
     public void The_constants_equal_those_of_Go(string system, string processor)
     {
         bool isLinux = system == "linux";
-        UnixNumbers numbers = isLinux ? UnixNumbers.Linux : UnixNumbers.MacOS;
+        UnixConstants numbers = isLinux ? UnixConstants.Linux : UnixConstants.MacOS;
         Dictionary<string, int> go = Constant()
             .Matches(GoSource($"zerrors_{system}_{processor}.go") + (isLinux ? GoSource("zerrors_linux.go") : ""))
             .ToDictionary(static one => one.Groups[1].Value, static one => Convert.ToInt32(one.Groups[2].Value, 16));
@@ -42,7 +42,7 @@ public sealed partial class PlatformTests
             ("EMFILE", Libc.TooManyFiles), ("ENOTTY", Libc.InappropriateIoctl), ("ENOSPC", Libc.NoSpace),
             ("EROFS", Libc.ReadOnly), ("EMLINK", Libc.TooManyLinks),
         ];
-        Assert.Equal(typeof(UnixNumbers).GetProperties().Length, different.Length);
+        Assert.Equal(typeof(UnixConstants).GetProperties().Length, different.Length);
         Assert.All(different.Concat(shared), one => Assert.Equal(go.GetValueOrDefault(one.Name), one.Value));
         Assert.Equal(Libc.LockExclusiveNoWait, go["LOCK_EX"] | go["LOCK_NB"]);
         Assert.Equal(Libc.LockSharedNoWait, go["LOCK_SH"] | go["LOCK_NB"]);

@@ -74,8 +74,9 @@ public sealed class KindMetricsTests
             flushed = ValueOf(page, "quorate_flushed_bytes_total");
             Assert.InRange(flushed, Values * ValueBytes, long.MaxValue);
             Assert.Equal(replicas.Sum(static one => one.FlushedBytes), flushed);
-            Assert.Equal(replicas.Sum(static one => one.MergedBytes), ValueOf(page, "quorate_merged_bytes_total"));
-            Assert.Equal(replicas.Sum(static one => one.DebtBytes), ValueOf(page, "quorate_merge_debt_bytes"));
+            Assert.Equal(replicas.Sum(static one => one.CompactedBytes), ValueOf(page, "quorate_merged_bytes_total"));
+            Assert.Equal(
+                replicas.Sum(static one => one.CompactionDebtBytes), ValueOf(page, "quorate_merge_debt_bytes"));
             JsonNode status = JsonNode.Parse(await cluster.RunAsync("status --format json"))![0]!;
             Assert.InRange((long)status["memberSize"]!, list.Keyspaces.Sum(static one => one.DbSize), long.MaxValue);
         });

@@ -98,7 +98,7 @@ public sealed class ObjectBackupTests
         await ExpectAsync(ExitCode.Integrity, damaged, $"backup verify {place}");
         File.Delete(damaged);
         await ExpectAsync(ExitCode.Integrity, "is missing", $"restore {place} --keyspace s3 {target}");
-        Assert.Null(cluster.NodeOf("a").Keyspaces.FindAny("other"));
+        Assert.Null(cluster.NodeOf("a").Keyspaces.FindIncludingRestoring("other"));
         await cluster.RunAsync($"backup --all --to {place}", $"backup --keyspace s3 --to {cluster.PathOf("one")}");
         await ExpectAsync(ExitCode.Ok, $"{second.Manifest.Id} good", $"backup verify {place}");
         await cluster.RunAsync("keyspace delete s3 --yes", $"restore {cluster.PathOf("one")} --keyspace s3");

@@ -98,7 +98,7 @@ public sealed class FirstSplitTests
     public async Task Only_a_recovery_after_the_conversion_rebuilds_the_indexes(int givenUp, int commands)
     {
         var node = new FakeNode(DynamoDbKind.Machine);
-        Keyspace map = node.Keyspaces.Find(FakeNode.Shard)! with { LostBeforeSharding = 2 };
+        Keyspace map = node.Keyspaces.Find(FakeNode.Shard)! with { LostMembersBeforeSharding = 2 };
         var copier = new CatalogueCopier(new TableKeyspace(node, map.Name), map);
 
         Assert.True(await copier.ResyncAsync(givenUp, TestContext.Current.CancellationToken));

@@ -332,7 +332,7 @@ public sealed class AdmissionTests
             Engine = new() { MemTableBytes = memTableBytes, Level0Files = level0Files },
             ThrottledBytesPerSecond = slowedBytes,
             MaxEntryBytes = 1,
-            DedupeEntries = disk is null ? 10_000 : 20,
+            DeduplicationEntries = disk is null ? 10_000 : 20,
         };
         NodeCore core = NodeCore.Open(
             disk ?? new SimDisk(), config, _ => host, session, new Prng(1), out WriteAheadLog log);

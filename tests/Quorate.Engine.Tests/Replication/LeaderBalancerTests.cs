@@ -16,7 +16,7 @@ public sealed class LeaderBalancerTests
         ["standing by"] = static one => one with { Traits = one.Traits with { Standby = StandbyRole.Standby } },
         ["being demoted"] = static one => one with { Traits = one.Traits with { Standby = StandbyRole.Demoting } },
         ["full"] = static one => one with { Load = one.Load! with { Pressure = 1000 } },
-        ["lagging"] = static one => Holding(one, static held => held with { IsUnready = true }),
+        ["lagging"] = static one => Holding(one, static held => held with { IsUnreadyToLead = true }),
         ["partly cut off"] = static one => Holding(one, static held => held with { UnreachablePeers = 1 }),
     };
 
@@ -83,7 +83,7 @@ public sealed class LeaderBalancerTests
         ReplicaLoad[] held =
         [
             new(new(1), 5, true) { IsPinned = true, RecentRate = 1 << 20 },
-            new(new(2), 5, false) { IsUnready = true, UnreachablePeers = 99 },
+            new(new(2), 5, false) { IsUnreadyToLead = true, UnreachablePeers = 99 },
         ];
         var bytes = new ByteWriter();
         new NodeLoad(0, 0, 0, [.. held]).Write(bytes);

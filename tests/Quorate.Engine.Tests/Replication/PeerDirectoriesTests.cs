@@ -20,7 +20,7 @@ public sealed class PeerDirectoriesTests
         }
 
         peers = new PeerDirectories(disk);
-        Assert.True(peers.Known.ContainsKey(new NodeId(1_500)));
+        Assert.True(peers.DirectoryIds.ContainsKey(new NodeId(1_500)));
         Assert.False(peers.VerifyOrRecord(new NodeId(1), directory: 2));
     }
 }

@@ -461,9 +461,9 @@ public sealed class PlacementBookTests
         BeginStandby();
         Change(new PlacementChange.Describe(new(1), "west/1", 1));
         Change(new PlacementChange.Describe(new(3), "east/1", 1));
-        Assert.True(_machine.Placements!.RegionAdmits("east", new(1)));
+        Assert.True(_machine.Placements!.RegionAllows("east", new(1)));
         Change(new PlacementChange.Describe(new(2), "east/2", 1));
-        Assert.False(_machine.Placements!.RegionAdmits("east", new(1)));
+        Assert.False(_machine.Placements!.RegionAllows("east", new(1)));
     }
 
     [Fact]

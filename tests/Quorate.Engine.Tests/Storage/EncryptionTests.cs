@@ -270,7 +270,7 @@ public sealed class EncryptionTests
     private byte[] CreateDirectory()
     {
         IFileSystem files = KeysFile.Open(_disk, EncryptedDisk.Masters(1))!.WrapFileSystem(_disk);
-        NodeIdentity.Create(files, new(1), new(1), directory: 1);
+        NodeIdentity.Create(files, new(1), new(1), directoryId: 1);
         files.CreateDirectory("d");
         byte[] content = Write(files, "d/a.sst", 100);
         _disk.WriteBack();

@@ -35,7 +35,8 @@ public sealed class StepOrderTests
         public IStoreReader Flushed => this;
 
         public bool IsSatisfied(
-            ShardId shard, ShardDependency fact) => applied >= fact.Applied && StepOrder.HasStep(fact, this);
+            ShardId shard, ShardDependency dependency) =>
+                applied >= dependency.Applied && StepOrder.HasStep(dependency, this);
 
         public void Dispose()
         {

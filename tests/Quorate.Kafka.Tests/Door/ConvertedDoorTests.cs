@@ -132,7 +132,7 @@ public sealed class ConvertedDoorTests : IDisposable
         Keyspace splitting = _door.Node.Keyspaces.Find(FakeNode.Shard)! with
         {
             Splits = [new(FakeNode.Shard, child, [])],
-            LostBeforeSharding = givenUp,
+            LostMembersBeforeSharding = givenUp,
         };
         _door.Node.OtherKeyspaces = new(new(10), [splitting.AfterSplit()]);
     }

@@ -170,6 +170,6 @@ public sealed class AccessTests
 
     private sealed class LaggingShards : IStandbyShards
     {
-        public bool IsSatisfied(ShardId shard, ShardDependency fact) => false;
+        public bool IsSatisfied(ShardId shard, ShardDependency dependency) => false;
     }
 }

@@ -208,7 +208,7 @@ public sealed class ClusterWidePubSubTests
     [Fact]
     public async Task Nothing_new_is_sent_beside_an_earlier_release_and_subscribers_count_after_the_upgrade()
     {
-        _cluster.Level = FeatureLevel.OneRedis - 1;
+        _cluster.Level = FeatureLevel.ClusterWideRedisClients - 1;
         await _cluster.Connect(0).Do("SUBSCRIBE news");
         await _cluster.Connect(1).Do("SUBSCRIBE news");
         _cluster.Pass(seconds: 1);
@@ -216,7 +216,7 @@ public sealed class ClusterWidePubSubTests
         await client.Do("CLIENT LIST");
         Assert.Equal((0, 0), (_cluster.Shards[0].Proposals, _cluster.Calls));
         Assert.Equal(":1", await client.Do("PUBLISH news x"));
-        _cluster.Level = FeatureLevel.OneRedis;
+        _cluster.Level = FeatureLevel.ClusterWideRedisClients;
         _cluster.Pass(seconds: 1);
         Assert.Equal(":2", await client.Do("PUBLISH news x"));
     }

@@ -102,18 +102,18 @@ internal sealed class DoorCluster
         private SpreadNode All => _cluster.Shards;
 
         public async ValueTask<ProposeResult?> CallShardAsync(
-            ShardRequest question, CancellationToken cancellationToken) =>
-            await CallMemberAsync(NodesHosting(question.Shard)[0], question, cancellationToken);
+            ShardRequest request, CancellationToken cancellationToken) =>
+            await CallMemberAsync(NodesHosting(request.Shard)[0], request, cancellationToken);
 
         public async ValueTask<ProposeResult> CallMemberAsync(
-            NodeId member, ShardRequest question, CancellationToken stop)
+            NodeId member, ShardRequest request, CancellationToken stop)
         {
             _cluster.Calls++;
             Member? other = _cluster.Members.SingleOrDefault(one => one.Node == member);
             if (other is not { IsDead: false }) { return new(RequestOutcome.NoShard, default); }
-            Task<ProposeResult> call = other.Door.AnswerAsync(question.Shard, question.Body, stop).AsTask();
-            ProposeResult answer = await (_cluster.Carry?.Invoke(question, call) ?? call);
-            _cluster.Answered?.Invoke(question, answer);
+            Task<ProposeResult> call = other.Door.AnswerAsync(request.Shard, request.Body, stop).AsTask();
+            ProposeResult answer = await (_cluster.Carry?.Invoke(request, call) ?? call);
+            _cluster.Answered?.Invoke(request, answer);
             return answer;
         }
 

@@ -54,13 +54,13 @@ internal sealed class PartNode(SpreadNode all, RedisKeyspace other) : INodeClien
 
     public KeyspaceList Keyspaces => all.Keyspaces;
 
-    public async ValueTask<ProposeResult?> CallShardAsync(ShardRequest question, CancellationToken cancellationToken = default)
+    public async ValueTask<ProposeResult?> CallShardAsync(ShardRequest request, CancellationToken cancellationToken = default)
     {
-        lock (Asked) { Asked.Add(question); }
-        if (BeforeAsk is { } before) { await before(question); }
-        ProposeResult answer = await other.AnswerAsync(question.Shard, question.Body, cancellationToken);
-        lock (Answered) { Answered.Add((question, answer)); }
-        if (Delay is { } delay) { await delay(question); }
+        lock (Asked) { Asked.Add(request); }
+        if (BeforeAsk is { } before) { await before(request); }
+        ProposeResult answer = await other.AnswerAsync(request.Shard, request.Body, cancellationToken);
+        lock (Answered) { Answered.Add((request, answer)); }
+        if (Delay is { } delay) { await delay(request); }
         return answer;
     }
 

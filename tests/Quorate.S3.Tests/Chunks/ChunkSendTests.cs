@@ -87,7 +87,7 @@ public sealed class ChunkSendTests
         Assert.Equal(1, await sender.ReceiveAsync(new byte[1].AsMemory()));
 
         using IFile file = files.Open("chunk", OpenMode.Read);
-        int sent = await Task.Run(() => FileSender.SendNow(sender, "frame"u8, file, 7, Bytes.Length - 7))
+        int sent = await Task.Run(() => FileSender.SendWithoutWaiting(sender, "frame"u8, file, 7, Bytes.Length - 7))
             .WaitAsync(Eventually.Deadline);
         Assert.InRange(sent, 6, Bytes.Length - 7);
         byte[] received = new byte[sent];

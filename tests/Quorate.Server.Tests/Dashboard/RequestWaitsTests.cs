@@ -46,7 +46,7 @@ public sealed class RequestWaitsTests
     }
 
     // The real clock decides whether a request is listed.
-    private static void BecomeSlow() => RealTime.Pass(RequestTimes.Slow * 1.2);
+    private static void BecomeSlow() => RealTime.Pass(RequestTimes.SlowThreshold * 1.2);
 
     private static RequestWaits WaitsOf(SlowRequests slow, string call)
     {

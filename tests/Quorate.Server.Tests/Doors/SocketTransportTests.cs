@@ -272,7 +272,7 @@ public sealed class SocketTransportTests : IAsyncDisposable
         var servers = new List<ConnectionContext>();
         int waiting = 0;
         Assert.Equal(SocketThreads.Places, _threads.Count); // The others are started when they are needed.
-        int most = (ServerThreads.PerCore * ServerThreads.Cores) - 1;
+        int most = (ServerThreads.ThreadsPerCore * ServerThreads.Cores) - 1;
         for (int i = 0; i < most; i++)
         {
             (Socket client, ConnectionContext server) = await Connect();
@@ -289,7 +289,7 @@ public sealed class SocketTransportTests : IAsyncDisposable
         }
 
         await Eventually.TrueAsync(() => Volatile.Read(ref waiting) >= most, detail: () => $"{waiting} of {most}");
-        Assert.InRange(_threads.Count, most, ServerThreads.PerCore * ServerThreads.Cores);
+        Assert.InRange(_threads.Count, most, ServerThreads.ThreadsPerCore * ServerThreads.Cores);
         disk.Set();
         clients.ForEach(static client => client.Dispose());
         foreach (ConnectionContext server in servers) { await server.DisposeAsync().AsTask().WaitAsync(Longest); }

@@ -142,7 +142,7 @@ public sealed class MemberIdentityTests : IDisposable
 
     public void Dispose() => Directory.Delete(_path, recursive: true);
 
-    private static void MakeMember(string directory) => NodeIdentity.Create(new RealFileSystem(directory), Cluster, Node, directory: 1);
+    private static void MakeMember(string directory) => NodeIdentity.Create(new RealFileSystem(directory), Cluster, Node, directoryId: 1);
 
     private static string DirectoryOf(SettingsDefaults defaults, string name)
     {

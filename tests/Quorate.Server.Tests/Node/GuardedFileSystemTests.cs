@@ -18,7 +18,7 @@ public sealed class GuardedFileSystemTests
     {
         long free = 20 * MiB;
         using var watch = new SpaceMonitor(8 * MiB, () => new(100 * MiB, free), new RecordingLog(), static _ => { });
-        using IFile file = new GuardedFileSystem(new SimDisk(), watch.Admits).Open("file", OpenMode.Create);
+        using IFile file = new GuardedFileSystem(new SimDisk(), watch.AdmitsWrite).Open("file", OpenMode.Create);
         byte[] frame = new byte[MiB / 4];
         DiskException refusal = Assert.Throws<DiskException>(() =>
         {
@@ -39,7 +39,7 @@ public sealed class GuardedFileSystemTests
         using var watch = new SpaceMonitor(
             8 * MiB, () => new(100 * MiB, 100 * MiB) { TotalInodes = 1000, FreeInodes = free }, new RecordingLog(),
             static _ => { });
-        var files = new GuardedFileSystem(new SimDisk(), watch.Admits, watch.AdmitsFile);
+        var files = new GuardedFileSystem(new SimDisk(), watch.AdmitsWrite, watch.AdmitsFile);
         DiskException refusal = Assert.Throws<DiskException>(() =>
         {
             for (; free > 0; free--) { files.Open($"file{free}", OpenMode.Create).Dispose(); }

@@ -20,7 +20,7 @@ public sealed class IdleScheduleTests
     public void A_load_is_followed_by_one_collection()
     {
         Load();
-        Assert.Equal([IdleStep.FreeBuffers, IdleStep.Collect], Quiet(60));
+        Assert.Equal([IdleAction.FreeBuffers, IdleAction.Collect], Quiet(60));
     }
 
     [Theory]
@@ -32,10 +32,10 @@ public sealed class IdleScheduleTests
         for (int second = 0; second < 60; second++)
         {
             (_requests, _unflushed) = (_requests + requests, _unflushed + writtenBytes);
-            Assert.Equal(IdleStep.None, Second(milliseconds: 50));
+            Assert.Equal(IdleAction.None, Second(milliseconds: 50));
         }
 
-        Assert.Equal([IdleStep.FreeBuffers, IdleStep.Collect], Quiet(60));
+        Assert.Equal([IdleAction.FreeBuffers, IdleAction.Collect], Quiet(60));
     }
 
     // Goal: the last memtable of a load is flushed after that collection, and the process does not grow by it.
@@ -47,8 +47,8 @@ public sealed class IdleScheduleTests
         Load();
         Quiet(10);
         _unflushed = 0;
-        Assert.Equal(IdleStep.None, Second(flushMilliseconds));
-        Assert.Equal([IdleStep.FreeBuffers, IdleStep.Collect], Quiet(60));
+        Assert.Equal(IdleAction.None, Second(flushMilliseconds));
+        Assert.Equal([IdleAction.FreeBuffers, IdleAction.Collect], Quiet(60));
     }
 
     [Fact]
@@ -67,10 +67,10 @@ public sealed class IdleScheduleTests
         for (int second = 1; second <= 100; second++)
         {
             _unflushed = second % 16 * MiB;
-            Assert.Equal(IdleStep.None, Second(milliseconds: 50));
+            Assert.Equal(IdleAction.None, Second(milliseconds: 50));
         }
 
-        Assert.Equal([IdleStep.FreeBuffers, IdleStep.Collect], Quiet(60));
+        Assert.Equal([IdleAction.FreeBuffers, IdleAction.Collect], Quiet(60));
     }
 
     [Fact]
@@ -79,7 +79,7 @@ public sealed class IdleScheduleTests
         Load();
         Quiet(10);
         _unflushed = 0;
-        for (int second = 0; second < 60; second++) { Assert.Equal(IdleStep.None, Second(milliseconds: 900)); }
+        for (int second = 0; second < 60; second++) { Assert.Equal(IdleAction.None, Second(milliseconds: 900)); }
     }
 
     [Theory]
@@ -95,18 +95,18 @@ public sealed class IdleScheduleTests
     private void Load()
     {
         (_resident, _unflushed) = (180 * MiB, 14 * MiB);
-        Assert.Equal(IdleStep.None, Second(milliseconds: 900));
+        Assert.Equal(IdleAction.None, Second(milliseconds: 900));
     }
 
     // Returns the steps other than None.
-    private List<IdleStep> Quiet(int seconds) =>
-        [.. Enumerable.Range(0, seconds).Select(_ => Second(milliseconds: 5)).Where(step => step != IdleStep.None)];
+    private List<IdleAction> Quiet(int seconds) =>
+        [.. Enumerable.Range(0, seconds).Select(_ => Second(milliseconds: 5)).Where(step => step != IdleAction.None)];
 
-    private IdleStep Second(int milliseconds)
+    private IdleAction Second(int milliseconds)
     {
         _worked += TimeSpan.FromMilliseconds(milliseconds);
-        IdleStep step = _schedule.Next(_worked, _requests, _rested, _unflushed);
-        if (step == IdleStep.Collect) { _schedule.OnCollected(); }
+        IdleAction step = _schedule.Next(_worked, _requests, _rested, _unflushed);
+        if (step == IdleAction.Collect) { _schedule.OnCollected(); }
         return step;
     }
 }

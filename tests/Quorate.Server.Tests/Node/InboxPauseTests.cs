@@ -21,7 +21,7 @@ public sealed class InboxPauseTests
         Assert.True(_inbox.TryPause());
         Assert.Null(_inbox.PostRequest(Item, ShardId.First, 1, out bool helps));
         Assert.False(helps);
-        Assert.False(_inbox.HasFewItems);
+        Assert.False(_inbox.ShouldContinueInline);
         AssertResumes(loop, items: 1, notices: 0);
     }
 

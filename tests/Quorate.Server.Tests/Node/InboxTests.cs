@@ -59,7 +59,10 @@ public sealed class InboxTests
         const int Each = 20_000;
         Thread[] threads = [.. Enumerable.Range(0, 3).Select(t => new Thread(() =>
         {
-            for (int i = 0; i < Each; i++) { inbox.Post(new InboxItem(InboxKind.Action, Subject: i, Share: t)); }
+            for (int i = 0; i < Each; i++)
+            {
+                inbox.Post(new InboxItem(InboxKind.Action, Subject: i, FrameByteShare: t));
+            }
         }))];
         Array.ForEach(threads, static thread => thread.Start());
 
@@ -68,7 +71,7 @@ public sealed class InboxTests
         {
             foreach (ref readonly InboxItem item in inbox.Take(1000))
             {
-                Assert.Equal(next[item.Share]++, item.Subject);
+                Assert.Equal(next[item.FrameByteShare]++, item.Subject);
             }
         }
 
@@ -153,7 +156,7 @@ public sealed class InboxTests
         Assert.True(helps);
         inbox.TakeInline();
         for (int i = 0; i < came; i++) { inbox.Post(Other); }
-        Assert.Equal(expected, inbox.HasFewItems);
+        Assert.Equal(expected, inbox.ShouldContinueInline);
         inbox.EndInline(hasMore: true);
         Assert.True(loop.Join(TimeSpan.FromSeconds(30)));
     }

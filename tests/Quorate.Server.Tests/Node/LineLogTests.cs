@@ -67,13 +67,13 @@ public sealed class LineLogTests
         using var stream = new BlockedStream();
         using (var log = new LineLog(stream, LogFormat.Logfmt))
         {
-            for (int i = 0; i < LineLog.MaxWaiting + 100; i++) { log.Write(LogSeverity.Info, "line"); }
+            for (int i = 0; i < LineLog.MaxQueuedLines + 100; i++) { log.Write(LogSeverity.Info, "line"); }
             stream.Open();
             log.Flush(Eventually.Deadline);
         }
 
         string text = stream.Text;
-        Assert.InRange(text.Split("event=line").Length - 1, LineLog.MaxWaiting, LineLog.MaxWaiting + 1);
+        Assert.InRange(text.Split("event=line").Length - 1, LineLog.MaxQueuedLines, LineLog.MaxQueuedLines + 1);
         Assert.Matches("event=log-lines-dropped count=(99|100)\n$", text);
     }
 

@@ -33,6 +33,6 @@ public sealed class LoopInvariantTests
         queue.TryAdd(LinkFrameKind.Node, [1], isSystem: false);
         queue.TryAdd(LinkFrameKind.Node, [2], isSystem: true);
 
-        Assert.Throws<InvariantException>(() => queue.ChecksumOnlyFrame());
+        Assert.Throws<InvariantException>(() => queue.PrepareDirectSend());
     }
 }

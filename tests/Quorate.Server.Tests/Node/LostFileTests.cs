@@ -48,7 +48,8 @@ public sealed class LostFileTests
 
     private static void SkipIfUnsupported(string path, string how)
     {
-        Assert.SkipWhen(how == "replace" && !Platform.HasInodes, "only inode numbers tell a file from its copy");
+        Assert.SkipWhen(
+            how == "replace" && !Platform.HasLinuxStatCalls, "only inode numbers tell a file from its copy");
         Assert.SkipWhen(
             Platform.IsWindows && path is not ("wal/*" or "identity"),
             "Windows moves neither the lock nor a directory with open files");

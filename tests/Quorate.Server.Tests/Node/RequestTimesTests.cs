@@ -9,7 +9,7 @@ namespace Quorate.Server.Tests.Node;
 
 public sealed class RequestTimesTests
 {
-    private static readonly TimeSpan SlowSync = RequestTimes.Slow + TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan SlowSync = RequestTimes.SlowThreshold + TimeSpan.FromMilliseconds(20);
 
     // Goal: whoever looks at a slow write sees that it was the disk.
     [Fact]
@@ -25,7 +25,7 @@ public sealed class RequestTimesTests
             () =>
             {
                 times = Nodes.Propose(node, "a 2").Times!;
-                Assert.True(times.Sync >= RequestTimes.Slow, times.ToString());
+                Assert.True(times.Sync >= RequestTimes.SlowThreshold, times.ToString());
                 return times.Sync > times.Queue + times.Log + times.Majority + times.Apply; // Not so if a thread stood still for longer.
             },
             "a write that waits for nothing but the disk");
@@ -44,7 +44,8 @@ public sealed class RequestTimesTests
                 ProposeResult result = Nodes.Propose(node, "a 1");
                 Assert.Equal(RequestOutcome.NoLeader, result.Outcome);
                 Assert.Equal(TimeSpan.Zero, result.Times!.Sync + result.Times.Majority + result.Times.Apply);
-                return result.Times.Log >= RequestTimes.Slow; // After a pause the ticks that it missed pass quickly.
+                // After a pause the ticks that it missed pass quickly.
+                return result.Times.Log >= RequestTimes.SlowThreshold;
             },
             "a write that waited");
     }

@@ -5,7 +5,7 @@ namespace Quorate.Server.Tests.Node;
 
 public sealed class SendQueueTests : IDisposable
 {
-    private const int FrameBytes = SendQueue.SliceBytes / 4;
+    private const int FrameBytes = SendQueue.BatchBytes / 4;
 
     private readonly SendQueue _queue = new(maxLaneBytes: 40 * (FrameBytes + LinkFrame.HeaderBytes));
     private readonly MemoryStream _wire = new();
@@ -27,14 +27,14 @@ public sealed class SendQueueTests : IDisposable
     {
         Assert.Equal(40, Add('s', 100));
         Assert.Equal(1, Add('b', 1));
-        Assert.Equal(SendQueue.MaxSystemStreakBytes / FrameBytes, Drain().IndexOf('b', StringComparison.Ordinal));
+        Assert.Equal(SendQueue.MaxConsecutiveSystemBytes / FrameBytes, Drain().IndexOf('b', StringComparison.Ordinal));
     }
 
     [Fact]
     public void A_system_frame_does_not_enter_a_frame_that_is_partly_sent()
     {
         Add('b', 1);
-        _wire.Write(_queue.ChecksumOnlyFrame()[..100]);
+        _wire.Write(_queue.PrepareDirectSend()[..100]);
         Assert.False(_queue.MarkSent(100));
         Add('s', 1);
         Assert.Equal("bs", Drain());
@@ -61,7 +61,7 @@ public sealed class SendQueueTests : IDisposable
 
     private void WriteSlice()
     {
-        FrameSlice slice = _queue.Take();
+        FrameBatch slice = _queue.Take();
         slice.WriteChecksums();
         _wire.Write(slice.Unsent);
         _queue.EndWrite();

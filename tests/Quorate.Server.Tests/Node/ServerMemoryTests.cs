@@ -14,5 +14,5 @@ public sealed class ServerMemoryTests
     [InlineData(512, 128, 176, null)] // By the operator's own limit.
     [InlineData(512, 512, 208, null)] // A machine, not a container.
     public void A_container_has_room_for_what_lies_beside_the_heap(long whole, long allowed, long beside, long? expected) =>
-        Assert.Equal(expected << 20, ServerMemory.HeapBytes(whole << 20, allowed << 20, beside << 20));
+        Assert.Equal(expected << 20, ServerMemory.ComputeHeapLimit(whole << 20, allowed << 20, beside << 20));
 }

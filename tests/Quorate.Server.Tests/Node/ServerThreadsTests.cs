@@ -26,13 +26,13 @@ public sealed class ServerThreadsTests
     [InlineData(64, 512, 4)]
     [InlineData(64, 128, 2)]
     public void Job_threads_follow_the_processors_and_the_memory(int processors, long mebibytes, int threads) =>
-        Assert.Equal(threads, ServerThreads.JobsFor(processors, mebibytes << 20));
+        Assert.Equal(threads, ServerThreads.DefaultJobThreadCount(processors, mebibytes << 20));
 
     // Goal: the pool and the sockets together stay below what is allowed, whatever that is, with room for the threads that have their own work.
     [Fact]
     public void What_is_allowed_is_divided_or_said_to_be_too_little()
     {
-        int others = 22 + ServerThreads.Cores + ServerThreads.Jobs;
+        int others = 22 + ServerThreads.Cores + ServerThreads.JobThreadCount;
         for (int allowed = others + 8; allowed < 1000; allowed++)
         {
             (int atSockets, int inPool) = ServerThreads.DivideThreads(allowed);
@@ -41,7 +41,7 @@ public sealed class ServerThreadsTests
             Assert.InRange(atSockets + inPool, 8, allowed - others);
         }
 
-        Assert.Equal(ServerThreads.PerCore * ServerThreads.Cores, ServerThreads.DivideThreads(1000).AtSockets);
+        Assert.Equal(ServerThreads.ThreadsPerCore * ServerThreads.Cores, ServerThreads.DivideThreads(1000).AtSockets);
         IOException refusal = Assert.Throws<IOException>(() => ServerThreads.DivideThreads(others + 7));
         Assert.StartsWith($"the system allows only {others + 7} more threads, and a server needs {others + 8}; raise pids.max", refusal.Message, StringComparison.Ordinal);
     }

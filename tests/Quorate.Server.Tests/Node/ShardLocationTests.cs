@@ -21,7 +21,8 @@ public class ShardLocationTests
     {
         var node = new FakeNode { Map = MapOf(isWanted: false, isTold: false) };
         node.BeforeRead = () => node.Map = MapOf(isWanted, isTold);
-        Assert.Equal(isElsewhere, await node.ConfirmRemoteAsync(ShardId.First, ReadLevel.Linearizable, default));
+        Assert.Equal(
+            isElsewhere, await node.ConfirmPlacedRemotelyAsync(ShardId.First, ReadLevel.Linearizable, default));
         Assert.Equal(ReadLevel.Linearizable, node.LastLevel);
         Assert.Equal(0, node.OpenViews);
     }
@@ -31,11 +32,11 @@ public class ShardLocationTests
     public async Task Without_a_fresh_map_nothing_is_elsewhere()
     {
         var node = new FakeNode { Map = MapOf(isWanted: false, isTold: false), LinearizableOutcome = RequestOutcome.NoLeader };
-        Assert.Null(await node.ConfirmRemoteAsync(ShardId.First, ReadLevel.Linearizable, default));
+        Assert.Null(await node.ConfirmPlacedRemotelyAsync(ShardId.First, ReadLevel.Linearizable, default));
         foreach (ShardMap map in (ShardMap[])[ShardMap.Empty, MapOf(isWanted: true, isTold: false)])
         {
             node.Map = map;
-            Assert.False(await node.ConfirmRemoteAsync(ShardId.First, ReadLevel.Linearizable, default));
+            Assert.False(await node.ConfirmPlacedRemotelyAsync(ShardId.First, ReadLevel.Linearizable, default));
         }
     }
 

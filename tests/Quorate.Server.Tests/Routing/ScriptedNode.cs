@@ -49,11 +49,11 @@ internal sealed class ScriptedNode : INodeClient, IShardCalls
         _empty.StatusOf(FakeNode.Shard)! with { Shard = shard, Role = role, Term = new(term), Applied = new(applied) };
 
     public ValueTask<ProposeResult?> CallShardAsync(
-        ShardRequest question, CancellationToken cancellationToken = default)
+        ShardRequest request, CancellationToken cancellationToken = default)
     {
-        Forwarded.Add(question);
+        Forwarded.Add(request);
         if (OutcomeElsewhere() is { } outcome) { return new(new ProposeResult(outcome, default)); }
-        Hold(question.Shard);
+        Hold(request.Shard);
         return default;
     }
 

@@ -168,13 +168,13 @@ public sealed class ShardQueryTests : IShardCalls, IInlineCaller
     }
 
     async ValueTask<ProposeResult?> IShardCalls.CallShardAsync(
-        ShardRequest question, CancellationToken cancellationToken)
+        ShardRequest request, CancellationToken cancellationToken)
     {
-        _sent.Add(question);
+        _sent.Add(request);
         if (!_script.TryDequeue(out ProposeResult? reply))
         {
             return await new ShardClient(_there, "door")
-                .AnswerAsync(Table, null, question.Shard, question.Body, cancellationToken);
+                .AnswerAsync(Table, null, request.Shard, request.Body, cancellationToken);
         }
 
         if (reply is null) { _here.IsAbsent = false; }
@@ -182,10 +182,10 @@ public sealed class ShardQueryTests : IShardCalls, IInlineCaller
     }
 
     async ValueTask<ProposeResult> IShardCalls.CallMemberAsync(
-        NodeId member, ShardRequest question, CancellationToken stop)
+        NodeId member, ShardRequest request, CancellationToken stop)
     {
         _asked.Add(member.Value);
-        return (await ((IShardCalls)this).CallShardAsync(question, stop))!.Value;
+        return (await ((IShardCalls)this).CallShardAsync(request, stop))!.Value;
     }
 
     // Adds a number to the id of the member that runs the query.

@@ -123,7 +123,7 @@ public sealed class TracedDoorsTests : IAsyncDisposable
             ],
             _traced.Select(Attributes));
         Assert.Equal([null, "ok", "UNKNOWN_MEMBER_ID"], _traced.Select(static traced => traced.Name == "Metadata" ? null : traced.Request.Status));
-        Assert.DoesNotContain(door.Slow.Recent.After(0), static one => one.Item.Took < RequestTimes.Slow);
+        Assert.DoesNotContain(door.Slow.Recent.After(0), static one => one.Item.Took < RequestTimes.SlowThreshold);
     }
 
     [Fact]

@@ -141,7 +141,8 @@ public sealed class DataLoopTests
     }
 
     // The call goes past SimNode.Do, which would count as a control turn itself.
-    private static void Control(SimNode node, Action work) => node.Loops[0].Do(_ => node.Core!.RunInControlTurn(work));
+    private static void Control(SimNode node, Action work) =>
+        node.Loops[0].Do(_ => node.Core!.RunWithLoopsPaused(work));
 
     private static void AssertOthersAreFast(LoopCluster cluster, Action? control)
     {

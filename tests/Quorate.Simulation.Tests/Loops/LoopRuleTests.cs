@@ -97,7 +97,7 @@ public sealed class LoopRuleTests
         var order = new CommandOrder();
         var first = new Request { Shard = A, Command = Put("k", "first"), Order = order };
         var second = new Request { Shard = A, Command = Put("k", "second"), Order = order };
-        node.Loops[0].Do(_ => node.Core!.RunInControlTurn(() =>
+        node.Loops[0].Do(_ => node.Core!.RunWithLoopsPaused(() =>
         {
             node.LoopOf(A).Do(loop => loop.Propose(first));
             node.Core.Propose(second);

@@ -41,7 +41,7 @@ internal static partial class PlantedBugs
             "writes.Add(cursor.Key, cursor.Sequence);", "") { Test = RandomWrites },
         new("backup-skips-a-segment-with-a-deleted-range", 0, "FlushJob.Run",
             "_memTable.AddRangesTo(writes);", "") { Test = RandomWrites },
-        new("backup-forgets-a-flush-during-its-comparison", 0, "RangeNotes.Store",
+        new("backup-forgets-a-flush-during-its-comparison", 0, "RangeDigestCache.Store",
             "flushed.Add(_flushedWrites);", "") { Test = RandomWrites },
         new("backup-keeps-compacted-versions", 0, "KvDumpContent.DescribeFilter", "header.Compacted", "0")
         {

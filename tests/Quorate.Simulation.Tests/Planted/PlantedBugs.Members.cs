@@ -20,7 +20,7 @@ internal static partial class PlantedBugs
         new("verdict-ignores-corruption", 0, "SafetyModel.Judge",
             "ReplicaSafety.JudgeDamage(facts, groups, draft);", "") { Scenario = "damage" },
         new("given-up-members-are-not-called", 0, "SplitBrainDetector.BuildRequests",
-            "mayBeLost || isLost || mayKnowMore", "mayBeLost || mayKnowMore") { Scenario = "standby" },
+            "mayBeLost || isLost || mayLackLostRecords", "mayBeLost || mayLackLostRecords") { Scenario = "standby" },
         new("standby-decides-before-the-prepare", 0, "StepOrder.IsInTurn",
             "new(one.PreparedIn)", "new(LogIndex.Zero)") { Scenario = "standby" },
         new("standby-settles-before-the-decision", 0, "StepOrder.IsInTurn",
@@ -31,7 +31,7 @@ internal static partial class PlantedBugs
             Test = OfTakeover("A_step_on_one_of_three_standby_replicas_is_not_relied_on"),
         },
         new("spread-standby-relies-on-one-witness", 0, "DependencyQueries.CountConfirmation",
-            "sent.Witnesses.Count < needed", "sent.Witnesses.Count < Math.Min(1, needed)")
+            "sent.ConfirmedBy.Count < needed", "sent.ConfirmedBy.Count < Math.Min(1, needed)")
         {
             Test = OfTakeover("A_step_on_one_of_three_standby_replicas_is_not_relied_on"),
         },

@@ -73,7 +73,7 @@ internal static partial class PlantedBugs
             "if (_status is not { } status) { foreach (ChunkId id in "
             + "await _context.Chunks.Files.ListAsync(Volume.Shard) ?? []) { await Volume.UnlinkAsync(id); }"),
         new("s3-a-replica-is-removed-before-its-chunks-are-copied", 0, "VolumeMachine.CanRemoveReplica",
-            "set.CanSpare(leaving, voters, isHeard)", "true"),
+            "set.CanSpare(leaving, voters, isReachable)", "true"),
         new("s3-repair-unlinks-first", 0, "ChunkFiles.WriteAsync", "DeleteAsync(written)", "DeleteAsync(path)"),
         new("s3-the-scrub-checks-only-headers", 0, "ChunkScrub.RunAsync", "ChunkCheck.Content", "ChunkCheck.Header"),
     ];

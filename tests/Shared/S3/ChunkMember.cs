@@ -121,8 +121,8 @@ internal sealed class ChunkMember : INodeClient, INodeVolumes, IChunkTransport, 
     public IReadOnlyList<NodeId> NodesHosting(ShardId shard) =>
         [.. _cluster.Members.SkipLast(_cluster.Standbys).Select(static one => one.Node)];
 
-    public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace seen, bool isCoded) =>
-        new(_cluster.AddVolume(seen, isCoded));
+    public ValueTask<RequestOutcome> AddVolumeAsync(Keyspace keyspace, bool isCoded) =>
+        new(_cluster.AddVolume(keyspace, isCoded));
 
     public ValueTask<IChunkLink?> ConnectAsync(NodeId member)
     {

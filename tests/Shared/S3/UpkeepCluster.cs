@@ -173,13 +173,13 @@ internal sealed class UpkeepCluster : IDisposable
         private ChunkMember Leader => cluster._group[0];
 
         public ValueTask<ProposeResult?> CallShardAsync(
-            ShardRequest question, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+            ShardRequest request, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
         public async ValueTask<ProposeResult> CallMemberAsync(
-            NodeId member, ShardRequest question, CancellationToken stop)
+            NodeId member, ShardRequest request, CancellationToken stop)
         {
             ShardAnswer answer =
-                await cluster.Upkeeps[(int)member.Value - 1].AnswerAsync(question.Shard, question.Body, stop);
+                await cluster.Upkeeps[(int)member.Value - 1].AnswerAsync(request.Shard, request.Body, stop);
             return new(answer.Outcome, answer.Reply);
         }
 

@@ -64,7 +64,7 @@ internal sealed class QueueMeter(QueueKeyspace keyspace, string call, CallType t
         Note((int)outcome, took, requests);
         SlowRequests slow = keyspace.SlowRequests;
         bool hasFailed = outcome is CallOutcome.Unavailable or CallOutcome.Failed;
-        if ((hasFailed || (took >= RequestTimes.Slow && !Waits)) && slow.TryEnter())
+        if ((hasFailed || (took >= RequestTimes.SlowThreshold && !Waits)) && slow.TryEnter())
         {
             slow.Recent.Add(Describe(outcome, took, details));
         }

@@ -59,7 +59,7 @@ internal static class CommandTable
         CommandCode.WriteBatch or CommandCode.DeleteBatch => WriteBatch.Read(ref from),
         CommandCode.TransactItems => TransactItems.Read(ref from),
         CommandCode.CopyCatalogue => CopyCatalogue.Read(ref from),
-        CommandCode.ResyncShards => new ResyncShards(from.Count(int.MaxValue)),
+        CommandCode.ResyncShards => new ResyncShards(from.ReadCount(int.MaxValue)),
         CommandCode.DeliverChanges => DeliverChanges.Read(ref from),
         CommandCode.TrimOutbox => new TrimOutbox(from.Natural()),
         CommandCode.ReleaseOutbox => new ReleaseOutbox(),

@@ -34,7 +34,7 @@ public static class Fields
     /// <summary>Reads a short text, which must be valid UTF-8.</summary>
     public static string Name(this ref ByteReader from)
     {
-        ReadOnlySpan<byte> bytes = from.Raw(from.Count(MaxNameBytes));
+        ReadOnlySpan<byte> bytes = from.Raw(from.ReadCount(MaxNameBytes));
         from.Require(System.Text.Unicode.Utf8.IsValid(bytes));
         return Encoding.UTF8.GetString(bytes);
     }
@@ -42,7 +42,7 @@ public static class Fields
     /// <summary>Reads a count and that many values.</summary>
     public static ImmutableArray<T> List<T>(this ref ByteReader from, int max, FieldReader<T> read)
     {
-        int count = from.Count(Math.Min(max, from.Remaining));
+        int count = from.ReadCount(Math.Min(max, from.Remaining));
         if (count == 0) { return []; }
         ImmutableArray<T>.Builder values = ImmutableArray.CreateBuilder<T>(count);
         while (values.Count < count && !from.Failed) { values.Add(read(ref from)); }

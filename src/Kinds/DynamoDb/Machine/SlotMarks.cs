@@ -46,5 +46,5 @@ internal static class SlotMarks
     public static IEnumerable<(byte[] Key, byte[] Value)> Split(IStoreReader store) =>
         Unmarked(store) is null ? [] : [(HeadRow, HeadValue(0))];
 
-    private static int ReadHead(ref ByteReader from) => from.Count(SlotRange.Count);
+    private static int ReadHead(ref ByteReader from) => from.ReadCount(SlotRange.Count);
 }

@@ -35,7 +35,7 @@ public readonly record struct TableHead(SlotRange Slots, long Revision, long Clo
     internal static TableHead ReadFields(ref ByteReader from)
     {
         from.Require(from.U8() == Format);
-        var slots = new SlotRange(from.Count(SlotRange.Count - 1), from.Count(SlotRange.Count - 1));
+        var slots = new SlotRange(from.ReadCount(SlotRange.Count - 1), from.ReadCount(SlotRange.Count - 1));
         return new(slots, from.Natural(), from.Natural(), from.Natural());
     }
 

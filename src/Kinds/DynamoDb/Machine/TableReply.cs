@@ -75,9 +75,9 @@ public sealed record TableReply(ReplyStatus Status)
     {
         Message = from.Text(),
         Item = Item.ReadOptional(ref from),
-        Bytes = from.Count(int.MaxValue),
+        Bytes = from.ReadCount(int.MaxValue),
         Indexes = from.List(
-            TableDefinition.MaxIndexes, static (ref one) => new IndexUnits(one.Natural(), one.Count(int.MaxValue))),
+            TableDefinition.MaxIndexes, static (ref one) => new IndexUnits(one.Natural(), one.ReadCount(int.MaxValue))),
         Table = from.Optional(TableDefinition.Read),
         Results = from.List(maxResults, static (ref one) => Read(ref one, maxResults: 0)),
         Payload = from.Bytes().ToArray(),

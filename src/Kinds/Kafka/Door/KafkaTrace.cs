@@ -17,7 +17,7 @@ internal static class KafkaTrace
     public static void Note(KafkaCall call, long begun, TimeSpan took)
     {
         SlowRequests slow = call.Session.Keyspace.SlowRequests;
-        bool isSlow = took >= RequestTimes.Slow && !call.Api.Waits;
+        bool isSlow = took >= RequestTimes.SlowThreshold && !call.Api.Waits;
         if ((isSlow || call.Outcome == CallOutcome.Unavailable) && slow.TryEnter()) { slow.Recent.Add(Describe(call, took)); }
 
         // What clients trace stands in records, if anywhere, and those are not looked into: traces begin here.

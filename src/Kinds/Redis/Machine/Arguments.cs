@@ -115,10 +115,10 @@ public sealed class Arguments
     public bool TryRead(ReadOnlyMemory<byte> bytes, ref ByteReader reader)
     {
         Clear(bytes);
-        int count = reader.Count(reader.Remaining);
+        int count = reader.ReadCount(reader.Remaining);
         for (int i = 0; i < count; i++)
         {
-            int length = reader.Count(reader.Remaining);
+            int length = reader.ReadCount(reader.Remaining);
             Add(reader.Offset, length);
             reader.Raw(length);
         }

@@ -91,7 +91,7 @@ public sealed class CommandBatch
 
     /// <summary>
     /// True if the pipeline ends before a blocking pop that finds nothing, and before a <see cref="RidingRead"/> that
-    /// exceeds its budget. It needs <see cref="FeatureLevel.DecliningBatches"/>.
+    /// exceeds its budget. It needs <see cref="FeatureLevel.PartialPipelines"/>.
     /// </summary>
     public bool MayDecline { get; set; }
 
@@ -318,7 +318,7 @@ public sealed class CommandBatch
         }
 
         if ((flags & Told) != 0) { reader.Bytes(); }
-        for (int left = reader.Count(reader.Remaining); left > 0 && !reader.Failed; left--)
+        for (int left = reader.ReadCount(reader.Remaining); left > 0 && !reader.Failed; left--)
         {
             reader.U8();
             reader.Bytes();
@@ -361,7 +361,7 @@ public sealed class CommandBatch
         if (!TrySkipHeader(ref reader, out _)) { return true; }
         while (reader.Remaining > 0)
         {
-            int words = reader.Count(reader.Remaining);
+            int words = reader.ReadCount(reader.Remaining);
             CommandSpec? spec = CommandTable.Find(reader.Bytes());
             ReadOnlySpan<byte> second = words > 1 ? reader.Bytes() : default;
             ReadOnlySpan<byte> third = words > 2 ? reader.Bytes() : default;

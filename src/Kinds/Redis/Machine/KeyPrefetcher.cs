@@ -23,7 +23,7 @@ internal sealed class KeyPrefetcher(KeyCache cache)
         int room = MaxKeys;
         while (reader.Remaining > 0 && room > 0)
         {
-            int words = reader.Count(reader.Remaining);
+            int words = reader.ReadCount(reader.Remaining);
             if (CommandTable.Find(reader.Bytes()) is not { } spec) { return; }
             int last = spec.LastKey < 0 ? words + spec.LastKey : spec.LastKey;
             for (int i = 1, next = spec.FirstKey; i < words && room > 0 && !reader.Failed; i++)

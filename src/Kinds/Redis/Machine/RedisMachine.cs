@@ -159,7 +159,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
             return;
         }
 
-        if (payload.Span is [SubscriberTable.Format, ..] && command.Level >= FeatureLevel.OneRedis)
+        if (payload.Span is [SubscriberTable.Format, ..] && command.Level >= FeatureLevel.ClusterWideRedisClients)
         {
             var subscribers = new SubscriberTable(store);
             reply.Bool(subscribers.TryApply(payload.Span, command.Clock, store));
@@ -201,7 +201,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
         // An entry's level can fall after an election, but the door has seen that all members support this one.
         if (mayCross) { data.Level = Math.Max(data.Level, FeatureLevel.CrossSlotEffects); }
         ulong origin = (flags & CommandBatch.HasOrigin) != 0 ? reader.VarUInt() : 0;
-        int last = (flags & CommandBatch.HasLast) != 0 ? reader.Count(SlotRange.Count)
+        int last = (flags & CommandBatch.HasLast) != 0 ? reader.ReadCount(SlotRange.Count)
             : data.Head.WasConverted && (flags & CommandBatch.Own) == 0 ? 0
             : data.Head.Slots.Last;
         AccessUser? user = UserOf(data, payload, flags, ref reader);
@@ -595,7 +595,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private static string? SlotObjection(Dataset data, ReadOnlyMemory<byte> payload, ByteReader reader)
     {
         int slot = CommandSlot.None;
-        for (int left = reader.Count(reader.Remaining); left > 0; left--)
+        for (int left = reader.ReadCount(reader.Remaining); left > 0; left--)
         {
             reader.U8();
             slot = CommandSlot.Join(slot, KeySlot.Of(reader.Bytes()));
@@ -614,7 +614,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     private static bool AreUnchanged(Dataset data, ReadOnlyMemory<byte> payload, ref ByteReader reader, bool hasMarkers)
     {
         bool isUnchanged = true;
-        for (int left = reader.Count(reader.Remaining); left > 0; left--)
+        for (int left = reader.ReadCount(reader.Remaining); left > 0; left--)
         {
             int database = reader.U8();
             int length = reader.Bytes().Length;

@@ -223,7 +223,7 @@ public static class Settings
             }
 
             (string? value, string? objection) = Judge(setting, given, Read(call.Data.Store, setting.Name));
-            if (call.Data.Level >= FeatureLevel.OneRedis)
+            if (call.Data.Level >= FeatureLevel.ClusterWideRedisClients)
             {
                 objection ??= RangeError(setting, value!, call.Data.Level);
             }

@@ -56,7 +56,7 @@ public sealed class ViewBatch
         database &= ~ReplyLimit.Flag;
         if (format != CommandBatch.Format || (flags & ~Known) != 0 || (flags & (CommandBatch.Own | CommandBatch.Told)) == 0 || database >= StateHead.Databases) { return null; }
         if ((flags & CommandBatch.HasOrigin) != 0) { reader.VarUInt(); }
-        int? last = (flags & CommandBatch.HasLast) != 0 ? reader.Count(SlotRange.Count) : null;
+        int? last = (flags & CommandBatch.HasLast) != 0 ? reader.ReadCount(SlotRange.Count) : null;
         string name = AccessUser.Default;
         if ((flags & CommandBatch.Named) != 0)
         {

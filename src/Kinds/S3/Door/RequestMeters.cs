@@ -22,7 +22,7 @@ internal sealed class RequestMeters
         TimeSpan took = meter.End(outcome, begun);
         SlowRequests slow = exchange.Keyspace.SlowRequests;
         bool hasFailed = outcome is CallOutcome.Unavailable or CallOutcome.Failed;
-        if ((hasFailed || took >= RequestTimes.Slow) && slow.TryEnter()) { slow.Recent.Add(Describe()); }
+        if ((hasFailed || took >= RequestTimes.SlowThreshold) && slow.TryEnter()) { slow.Recent.Add(Describe()); }
         if (slow.Traces is { } traces
             && traces.Wants(exchange.Header("traceparent"), exchange.Times, out ActivityContext parent))
         {

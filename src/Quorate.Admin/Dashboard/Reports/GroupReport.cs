@@ -46,8 +46,12 @@ internal static class GroupReport
             ["state"] = follower.State switch { ProgressState.Probe => "probe", ProgressState.Replicate => "replicate", _ => "snapshot" },
             ["inFlight"] = follower.InFlightBytes,
         };
-        if (follower.Silence is null) { progress["heard"] = false; }
-        else if (follower.Silence > LongSilence) { progress["heard"] = follower.Silence / 1000 * 1000; }
+        if (follower.SilenceMilliseconds is null) { progress["heard"] = false; }
+        else if (follower.SilenceMilliseconds > LongSilence)
+        {
+            progress["heard"] = follower.SilenceMilliseconds / 1000 * 1000;
+        }
+
         return progress;
     }
 }

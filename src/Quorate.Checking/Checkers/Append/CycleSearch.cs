@@ -14,16 +14,16 @@ internal sealed class CycleSearch
 {
     private readonly DependencyGraph _graph;
     private readonly Dependency _kinds;
-    private readonly bool _isAdjacentForbidden;
+    private readonly bool _excludesAdjacentAntiEdges;
 
     // The strongly connected component of each state. A state is encoded as node * 2 + flag.
     private readonly int[] _componentOf;
 
-    public CycleSearch(DependencyGraph graph, Dependency kinds, bool isAdjacentForbidden)
+    public CycleSearch(DependencyGraph graph, Dependency kinds, bool excludesAdjacentAntiEdges)
     {
         _graph = graph;
         _kinds = kinds | Dependency.AntiContinuation;
-        _isAdjacentForbidden = isAdjacentForbidden;
+        _excludesAdjacentAntiEdges = excludesAdjacentAntiEdges;
         _componentOf = new int[graph.NodeCount * 2];
     }
 
@@ -67,7 +67,7 @@ internal sealed class CycleSearch
     {
         next = edge.To * 2;
         if ((edge.Kind & _kinds) == 0) { return false; }
-        if (!_isAdjacentForbidden) { return true; }
+        if (!_excludesAdjacentAntiEdges) { return true; }
         bool isAfterAnti = (state & 1) == 1;
         if (edge.Kind == Dependency.AntiContinuation) { next += state & 1; }
         if (edge.Kind == Dependency.Anti) { next++; }

@@ -102,7 +102,7 @@ internal sealed class DependencyGraph
                 // next version. Two such transactions form a lost update. VersionOrders has already reported that
                 // anomaly, so a limited number of edges suffices. The auxiliary node is not used, because it would
                 // create a cycle from the transaction to itself.
-                foreach (ListAppend unseen in list.UnobservedAppends.Where(a => a.Txn != read.Txn).Take(isLostUpdate ? MaxDirectEdges : int.MaxValue))
+                foreach (ListAppend unseen in list.UnobservedAppends.Where(a => a.Txn != read.Txn).Take(isLostUpdate ? MaxLostUpdateEdges : int.MaxValue))
                 {
                     Add(read.Txn, unseen.Txn, isLostUpdate ? Dependency.Anti : Dependency.Write, unseen);
                 }
@@ -122,7 +122,7 @@ internal sealed class DependencyGraph
 
     // The maximum number of anti-dependencies from one read in a lost update. The limit keeps the number of edges
     // linear.
-    private const int MaxDirectEdges = 64;
+    private const int MaxLostUpdateEdges = 64;
 
     private void Add(Transaction from, Transaction to, Dependency kind, ListAppend append)
     {

@@ -47,7 +47,7 @@ internal sealed class EtcdModel : IModel
     {
         var findings = new Findings(history, options);
         string[] keys = HistoryKeys.Collect(operations);
-        UnknownWrite[] unknownWrites = Effects.FindUnknownWrites(operations);
+        UnknownWrite[] unknownWrites = RequestEffects.FindUnknownWrites(operations);
         var order = new RevisionOrder(operations, findings);
         order.Check(unknownWrites.Select(u => u.Invoked));
         CompactionRules.Check(operations, findings);

@@ -129,7 +129,7 @@ internal sealed class StoreReplay
         {
             case null:
                 ApplyObserved(gap, observed, op: null);
-                _table.PassUnassignedGap(gap);
+                _table.AdvancePastUnassignedGap(gap);
                 break;
             case UnknownWrite.Request { Operation: { Request: EtcdRequest.Txn txn } operation }:
                 bool? holds = _rules.Evaluate(txn);
@@ -184,8 +184,12 @@ internal sealed class StoreReplay
     {
         ApplyObserved(gap, observed, op);
         var uncertain = new SortedDictionary<string, (bool Put, bool Delete)>(StringComparer.Ordinal);
-        foreach ((string key, string _) in Effects.Puts(request)) { uncertain[key] = (Put: true, Delete: false); }
-        foreach (KeySpan span in Effects.Deletes(request))
+        foreach ((string key, string _) in RequestEffects.Puts(request))
+        {
+            uncertain[key] = (Put: true, Delete: false);
+        }
+
+        foreach (KeySpan span in RequestEffects.Deletes(request))
         {
             (int from, int to) = span.IndexRangeIn(_table.Keys);
             foreach (string key in _table.Keys[from..to]) { uncertain[key] = (uncertain.GetValueOrDefault(key).Put, Delete: true); }
@@ -207,8 +211,8 @@ internal sealed class StoreReplay
     {
         var wrapper = new EtcdRequest.Txn([], list, []);
         return observed.All(s =>
-            (s.Value.Kv is null || Effects.Puts(wrapper).Any(p => p.Key == s.Key && (s.Value.Kv.Value is null || p.Value == s.Value.Kv.Value)))
-            && (s.Value.Kv is not null || Effects.Deletes(wrapper).Any(d => d.Contains(s.Key))));
+            (s.Value.Kv is null || RequestEffects.Puts(wrapper).Any(p => p.Key == s.Key && (s.Value.Kv.Value is null || p.Value == s.Value.Kv.Value)))
+            && (s.Value.Kv is not null || RequestEffects.Deletes(wrapper).Any(d => d.Contains(s.Key))));
     }
 
     private int IndexOf(string key) => Array.BinarySearch(_table.Keys, key, StringComparer.Ordinal);

@@ -19,13 +19,13 @@ internal sealed class StoreTable
     private readonly KeyVersion[] _versions;
 
     // For each key: the last revision that may have set or deleted the key without any client observing the change.
-    private readonly long[] _mayBePutAt;
-    private readonly long[] _mayBeDeletedAt;
+    private readonly long[] _lastPossiblePutRevision;
+    private readonly long[] _lastPossibleDeleteRevision;
 
     // For each key: the first gap at which the key may have been set or deleted by a write of unknown outcome that has
     // no assigned revision.
-    private readonly long[] _putGapsFrom;
-    private readonly long[] _deleteGapsFrom;
+    private readonly long[] _firstPossiblePutGap;
+    private readonly long[] _firstPossibleDeleteGap;
 
     // All changes so far, including uncertain ones.
     private readonly List<Change> _changes = [];
@@ -36,10 +36,10 @@ internal sealed class StoreTable
     {
         Keys = keys;
         _versions = [.. keys.Select(_ => KeyVersion.Absent(RevisionOrder.InitialRevision, writer: null))];
-        _mayBePutAt = new long[keys.Length];
-        _mayBeDeletedAt = new long[keys.Length];
-        _putGapsFrom = [.. keys.Select(_ => long.MaxValue)];
-        _deleteGapsFrom = [.. keys.Select(_ => long.MaxValue)];
+        _lastPossiblePutRevision = new long[keys.Length];
+        _lastPossibleDeleteRevision = new long[keys.Length];
+        _firstPossiblePutGap = [.. keys.Select(_ => long.MaxValue)];
+        _firstPossibleDeleteGap = [.. keys.Select(_ => long.MaxValue)];
     }
 
     /// <summary>All keys of the history, sorted.</summary>
@@ -54,7 +54,7 @@ internal sealed class StoreTable
     /// </summary>
     public void MarkPossibleWrite(KeySpan span, long fromGap, bool isPut)
     {
-        long[] from = isPut ? _putGapsFrom : _deleteGapsFrom;
+        long[] from = isPut ? _firstPossiblePutGap : _firstPossibleDeleteGap;
         (int first, int end) = span.IndexRangeIn(Keys);
         for (int key = first; key < end; key++) { from[key] = Math.Min(from[key], fromGap); }
     }
@@ -64,14 +64,16 @@ internal sealed class StoreTable
 
     /// <summary>True if the key may have been set since its newest certain version.</summary>
     public bool MayBePut(
-        int key) => MayHaveChangedInGap(key, _putGapsFrom) || _mayBePutAt[key] > _versions[key].ModRevision;
+        int key) => MayHaveChangedInGap(key, _firstPossiblePutGap)
+            || _lastPossiblePutRevision[key] > _versions[key].ModRevision;
 
     /// <summary>True if the key may have been deleted since its newest certain version.</summary>
     public bool MayBeDeleted(int key) =>
-        MayHaveChangedInGap(key, _deleteGapsFrom) || _mayBeDeletedAt[key] > _versions[key].ModRevision;
+        MayHaveChangedInGap(key, _firstPossibleDeleteGap)
+            || _lastPossibleDeleteRevision[key] > _versions[key].ModRevision;
 
     /// <summary>True if an unobserved put may have set the key at the given revision or at a later revision.</summary>
-    public bool MayBePutSince(int key, long revision) => _mayBePutAt[key] >= revision;
+    public bool MayBePutSince(int key, long revision) => _lastPossiblePutRevision[key] >= revision;
 
     /// <summary>Returns the key's state, or null if it is uncertain.</summary>
     public KeyVersion? VersionIfCertain(int key) => MayBePut(key) || MayBeDeleted(key) ? null : _versions[key];
@@ -106,19 +108,19 @@ internal sealed class StoreTable
     {
         if (mayBePut)
         {
-            _mayBePutAt[key] = revision;
+            _lastPossiblePutRevision[key] = revision;
             Record(new Change(revision, Keys[key], IsPut: true, IsCertain: false, KeyVersion.Put(revision, null, lease: -1, null, null), null));
         }
 
         if (mayBeDeleted)
         {
-            _mayBeDeletedAt[key] = revision;
+            _lastPossibleDeleteRevision[key] = revision;
             Record(new Change(revision, Keys[key], IsPut: false, IsCertain: false, KeyVersion.Absent(revision, null), null));
         }
     }
 
     /// <summary>Advances past a missing revision that is not assigned to any write.</summary>
-    public void PassUnassignedGap(long revision) => _lastUnassignedGap = revision;
+    public void AdvancePastUnassignedGap(long revision) => _lastUnassignedGap = revision;
 
     private bool MayHaveChangedInGap(int key, long[] gapsFrom) => _lastUnassignedGap > _versions[key].ModRevision && _lastUnassignedGap >= gapsFrom[key];
 

@@ -31,13 +31,14 @@ internal abstract class UnknownWrite(long invoked)
         /// <summary>The operation.</summary>
         public EtcdOperation Operation { get; } = operation;
 
-        public override bool MayPut(string key, string? value) => Effects.Puts(Operation.Request).Any(p => p.Key == key && (value is null || p.Value == value));
+        public override bool MayPut(string key, string? value) => RequestEffects.Puts(Operation.Request).Any(p => p.Key == key && (value is null || p.Value == value));
 
-        public override bool MayDelete(string key) => Effects.Deletes(Operation.Request).Any(d => d.Contains(key));
+        public override bool MayDelete(string key) =>
+            RequestEffects.Deletes(Operation.Request).Any(d => d.Contains(key));
 
-        public override IEnumerable<(string Key, string Value)> Puts() => Effects.Puts(Operation.Request);
+        public override IEnumerable<(string Key, string Value)> Puts() => RequestEffects.Puts(Operation.Request);
 
-        public override IEnumerable<KeySpan> Deletes() => Effects.Deletes(Operation.Request);
+        public override IEnumerable<KeySpan> Deletes() => RequestEffects.Deletes(Operation.Request);
     }
 
     /// <summary>
@@ -65,7 +66,7 @@ internal abstract class UnknownWrite(long invoked)
 }
 
 /// <summary>The possible effects of a request, across all branches of its transactions.</summary>
-internal static class Effects
+internal static class RequestEffects
 {
     /// <summary>All puts in the request, in order.</summary>
     public static IEnumerable<EtcdRequest.Put> AllPuts(EtcdRequest request) => request switch

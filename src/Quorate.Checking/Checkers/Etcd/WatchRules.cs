@@ -98,7 +98,7 @@ internal sealed class WatchRules
         /// </summary>
         public void Check()
         {
-            if (!CheckStream()) { return; }
+            if (!CheckOrderAndFilters()) { return; }
             foreach ((EtcdOperation op, long progress, EtcdEvent[] events) in _received)
             {
                 if (!(progress > 0 ? CheckProgress(op, progress) : CheckRevision(op, events[0].Kv.Mod, events)))
@@ -108,7 +108,7 @@ internal sealed class WatchRules
             }
         }
 
-        private bool CheckStream()
+        private bool CheckOrderAndFilters()
         {
             var seen = new HashSet<(string, long, bool)>();
             (EtcdOperation? previous, EtcdOperation? progress) = (null, null);

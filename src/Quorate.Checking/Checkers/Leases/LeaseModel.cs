@@ -38,7 +38,8 @@ internal sealed class LeaseModel : IModel
             Operations = history.Operations.Count,
             UnknownCount = history.UnknownCount,
             Keys = leases.Count,
-            Statistics = [Values.FormatCount(leases.Values.Count(lease => lease.EndWitness is not null), "end")],
+            Statistics =
+                [Values.FormatCount(leases.Values.Count(lease => lease.LastAbsenceObservation is not null), "end")],
             Violations = findings.Violations,
         };
     }
@@ -64,11 +65,15 @@ internal sealed class LeaseModel : IModel
                 break;
             case "revoke":
                 if (operation.IsUnknown) { state.MayBeRevoked = true; }
-                else if (isOk && state.HasExisted) { (state.MayBeRevoked, state.EndWitness) = (true, operation); }
+                else if (isOk && state.HasExisted)
+                {
+                    (state.MayBeRevoked, state.LastAbsenceObservation) = (true, operation);
+                }
+
                 break;
             case "renew":
                 if (!isOk) { break; }
-                if (ResultOf(operation) == 0) { ObserveGone(operation, state, findings); }
+                if (ResultOf(operation) == 0) { ObserveAbsent(operation, state, findings); }
                 else { ObservePresent(operation, state, findings); state.Renew(operation); }
                 break;
             case "look":
@@ -84,7 +89,7 @@ internal sealed class LeaseModel : IModel
                     ObservePresent(operation, state, findings);
                     state.KeyCount = Math.Max(state.KeyCount, keyCount); // The attach may not have been acknowledged.
                 }
-                else if (state.KeyCount > 0) { ObserveGone(operation, state, findings); }
+                else if (state.KeyCount > 0) { ObserveAbsent(operation, state, findings); }
 
                 break;
             default:
@@ -93,7 +98,7 @@ internal sealed class LeaseModel : IModel
         }
     }
 
-    private static void ObserveGone(HistoryOperation operation, LeaseState state, Findings findings)
+    private static void ObserveAbsent(HistoryOperation operation, LeaseState state, Findings findings)
     {
         if (!state.HasExisted) { return; }
         if (!state.MayBeRevoked && state.LastRenewal is { } last && operation.Returned < state.MinExpiry)
@@ -105,13 +110,13 @@ internal sealed class LeaseModel : IModel
                 Labeled(operation));
         }
 
-        state.EndWitness = operation;
+        state.LastAbsenceObservation = operation;
     }
 
     private static void ObservePresent(HistoryOperation operation, LeaseState state, Findings findings)
     {
         state.HasExisted = true;
-        if (state.EndWitness is { } gone)
+        if (state.LastAbsenceObservation is { } gone)
         {
             findings.Add("came back", $"The lease {operation.Key} was gone at {gone.Returned}, and is there again.", Labeled(gone), Labeled(operation));
         }
@@ -135,7 +140,7 @@ internal sealed class LeaseModel : IModel
         public HistoryOperation? LastRenewal { get; private set; }
 
         /// <summary>The last operation that revoked the lease or observed that it no longer exists, or null.</summary>
-        public HistoryOperation? EndWitness { get; set; }
+        public HistoryOperation? LastAbsenceObservation { get; set; }
 
         public bool MayBeRevoked { get; set; }
 

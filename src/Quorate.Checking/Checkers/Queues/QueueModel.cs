@@ -153,7 +153,7 @@ internal sealed class QueueHistory(string name, Findings findings)
         foreach (string value in values)
         {
             if (!_elements.TryGetValue(value, out Element? element)) { continue; }
-            if (latest is not null && element.PushedBy < latest.Push.Invoked)
+            if (latest is not null && element.LatestPushTime < latest.Push.Invoked)
             {
                 findings.Add("out of order", $"{element.Value} was in the queue {name} before {latest.Value} was pushed, and stands behind it.", Labeled(element.Push), Labeled(latest.Push), Labeled(contentRead));
             }
@@ -165,12 +165,12 @@ internal sealed class QueueHistory(string name, Findings findings)
     // When an element is popped, all elements that were pushed before it must already have been removed.
     private void CheckFifoOrder()
     {
-        Element[] byPush = [.. _elements.Values.OrderBy(static element => element.PushedBy)];
+        Element[] byPush = [.. _elements.Values.OrderBy(static element => element.LatestPushTime)];
         Element? lastPresent = null; // The earlier-pushed element with the highest PresentUntil.
         int next = 0;
         foreach (Element element in _elements.Values.Where(static element => element.Pop is not null).OrderBy(static element => element.Push.Invoked))
         {
-            for (; byPush[next].PushedBy < element.Push.Invoked; next++)
+            for (; byPush[next].LatestPushTime < element.Push.Invoked; next++)
             {
                 if (lastPresent is null || byPush[next].PresentUntil > lastPresent.PresentUntil)
                 {
@@ -191,7 +191,7 @@ internal sealed class QueueHistory(string name, Findings findings)
     // certainly in the queue.
     private void CheckEmptyPops()
     {
-        Element[] certain = [.. _elements.Values.Where(static element => element.PushedBy < element.PresentUntil).OrderBy(static element => element.PushedBy)];
+        Element[] certain = [.. _elements.Values.Where(static element => element.LatestPushTime < element.PresentUntil).OrderBy(static element => element.LatestPushTime)];
         foreach ((HistoryOperation pop, string? value) in _pops)
         {
             if (value is not null) { continue; }
@@ -199,7 +199,7 @@ internal sealed class QueueHistory(string name, Findings findings)
             Element? first = null;
             foreach (Element element in certain)
             {
-                if (element.PushedBy >= moment || moment > pop.Returned) { break; }
+                if (element.LatestPushTime >= moment || moment > pop.Returned) { break; }
                 if (element.PresentUntil <= moment) { continue; }
                 (moment, first) = (element.PresentUntil, first ?? element);
             }
@@ -226,7 +226,8 @@ internal sealed class QueueHistory(string name, Findings findings)
         /// <summary>
         /// The time by which the element was certainly pushed: its push was acknowledged, or a client observed it.
         /// </summary>
-        public long PushedBy { get; private set; } = push.Outcome == HistoryOutcome.Ok ? push.Returned : long.MaxValue;
+        public long LatestPushTime { get; private set; } =
+            push.Outcome == HistoryOutcome.Ok ? push.Returned : long.MaxValue;
 
         /// <summary>The time before which the element was certainly not removed.</summary>
         public long PresentUntil { get; private set; } = long.MinValue;
@@ -237,11 +238,11 @@ internal sealed class QueueHistory(string name, Findings findings)
         public void ExtendPresence(long time) => PresentUntil = Math.Max(PresentUntil, time);
 
         /// <summary>
-        /// Updates <see cref="PushedBy"/> and <see cref="PresentUntil"/> from an operation that returned this element.
+        /// Updates <see cref="LatestPushTime"/> and <see cref="PresentUntil"/> from an operation that returned this element.
         /// </summary>
         public void RecordObservation(HistoryOperation operation)
         {
-            PushedBy = Math.Min(PushedBy, operation.Returned);
+            LatestPushTime = Math.Min(LatestPushTime, operation.Returned);
             PresentUntil = Math.Max(PresentUntil, operation.Invoked);
         }
     }

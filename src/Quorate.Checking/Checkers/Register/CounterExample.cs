@@ -21,7 +21,7 @@ internal sealed class CounterExample
     /// <param name="failing">Operations that are not linearizable.</param>
     /// <param name="maxStates">The budget for the reduction, as a number of search states.</param>
     public static IReadOnlyList<RegisterOperation> Minimize(IReadOnlyList<RegisterOperation> failing, int maxStates) =>
-        new CounterExample(maxStates).Run(failing, RegisterCheck.Decide(failing, maxStates).StuckAt);
+        new CounterExample(maxStates).Run(failing, RegisterCheck.Decide(failing, maxStates).ViolationTime);
 
     private IReadOnlyList<RegisterOperation> Run(IReadOnlyList<RegisterOperation> failing, long? stuckAt)
     {

@@ -31,7 +31,7 @@ internal sealed class LinearizationSearch
     private readonly long[] _returnTime; // For each node: the time of a return, or -1 for a call.
 
     // The latest return time at which the search had to backtrack, or -1.
-    private long _stuckAt = -1;
+    private long _latestBacktrackTime = -1;
     private UInt128 _placedHash;
     private int _value;
     private int _unplacedReturns;
@@ -90,13 +90,14 @@ internal sealed class LinearizationSearch
     /// </summary>
     public static RegisterDecision Decide(IReadOnlyList<RegisterOperation> operations, int maxStates)
     {
-        var search = new LinearizationSearch([.. WithoutIrrelevant(operations)]);
-        return new(search.Run(maxStates), search._visited.Count, search._stuckAt);
+        var search = new LinearizationSearch([.. WithoutUnobservedUnknownWrites(operations)]);
+        return new(search.Run(maxStates), search._visited.Count, search._latestBacktrackTime);
     }
 
     // A write of unknown outcome can be dropped if no operation observes or expects its value, unless the write might
     // explain a failed compare-and-set (a mismatch).
-    private static IEnumerable<RegisterOperation> WithoutIrrelevant(IReadOnlyList<RegisterOperation> operations)
+    private static IEnumerable<RegisterOperation> WithoutUnobservedUnknownWrites(
+        IReadOnlyList<RegisterOperation> operations)
     {
         if (operations.Any(o => o.Kind == RegisterKind.Mismatch)) { return operations; }
         HashSet<int> observed = [.. operations.Where(o => o.Kind != RegisterKind.Write).Select(o => o.Observed)];
@@ -141,7 +142,7 @@ internal sealed class LinearizationSearch
             else
             {
                 // The search reached a return whose call is not placed, so it must backtrack.
-                if (node != _head) { _stuckAt = Math.Max(_stuckAt, _returnTime[node]); }
+                if (node != _head) { _latestBacktrackTime = Math.Max(_latestBacktrackTime, _returnTime[node]); }
                 if (!Backtrack(out node)) { return VerdictKind.Violated; }
             }
         }

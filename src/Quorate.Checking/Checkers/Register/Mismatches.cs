@@ -25,10 +25,14 @@ internal static class Mismatches
         int[] valueEnd = new int[count + 1];
         valueEnd[count] = count + 1;
         for (int i = count - 1; i >= 0; i--) { valueEnd[i] = value[i] == value[i + 1] ? valueEnd[i + 1] : i + 1; }
-        long[] minReturnFrom = new long[count];
-        long[] maxCallTo = new long[count];
-        for (int i = 0; i < count; i++) { maxCallTo[i] = Math.Max(i > 0 ? maxCallTo[i - 1] : -1, order[i].Invoked); }
-        for (int i = count - 1; i >= 0; i--) { minReturnFrom[i] = Math.Min(i + 1 < count ? minReturnFrom[i + 1] : long.MaxValue, order[i].Returned); }
+        long[] suffixMinReturnTime = new long[count];
+        long[] prefixMaxCallTime = new long[count];
+        for (int i = 0; i < count; i++)
+        {
+            prefixMaxCallTime[i] = Math.Max(i > 0 ? prefixMaxCallTime[i - 1] : -1, order[i].Invoked);
+        }
+
+        for (int i = count - 1; i >= 0; i--) { suffixMinReturnTime[i] = Math.Min(i + 1 < count ? suffixMinReturnTime[i + 1] : long.MaxValue, order[i].Returned); }
 
         // The earliest valid position is always best, because the position of one mismatch constrains later mismatches
         // only as a lower bound.
@@ -43,8 +47,8 @@ internal static class Mismatches
                 placedByReturn.Dequeue();
             }
 
-            int first = Math.Max(minPosition, FirstIndex(minReturnFrom, t => t >= mismatch.Invoked));
-            int last = FirstIndex(maxCallTo, t => t > mismatch.Returned);
+            int first = Math.Max(minPosition, FirstIndex(suffixMinReturnTime, t => t >= mismatch.Invoked));
+            int last = FirstIndex(prefixMaxCallTime, t => t > mismatch.Returned);
             if (value[first] == mismatch.Observed) { first = valueEnd[first]; }
             if (first > last) { return false; }
             placedByReturn.Enqueue(first, mismatch.Returned);

@@ -3,11 +3,11 @@ namespace Quorate.Checking.Checkers;
 /// <summary>The result of a linearizability check of one register.</summary>
 /// <param name="Kind">The verdict. It is undecided only if the search reached its state limit.</param>
 /// <param name="States">The number of states searched, or 0 if no search was needed.</param>
-/// <param name="StuckAt">
+/// <param name="ViolationTime">
 /// If the search found a violation, the time of the earliest response that no linearization can explain. Null if no
 /// search was needed.
 /// </param>
-internal readonly record struct RegisterDecision(VerdictKind Kind, int States = 0, long? StuckAt = null);
+internal readonly record struct RegisterDecision(VerdictKind Kind, int States = 0, long? ViolationTime = null);
 
 /// <summary>Checks one register for linearizability.</summary>
 internal static class RegisterCheck

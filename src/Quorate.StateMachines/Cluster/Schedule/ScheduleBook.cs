@@ -42,7 +42,7 @@ public static class ScheduleBook
         {
             Location = reader.Text(),
             Interval = reader.VarInt(),
-            Keep = reader.Count(ScheduleRules.MaxBackups),
+            Keep = reader.ReadCount(ScheduleRules.MaxBackups),
             SetAt = reader.VarInt(),
             Since = new(reader.VarInt(), reader.VarInt()),
             Wait = reader.VarInt(),
@@ -148,7 +148,7 @@ public static class ScheduleBook
         ScheduleStep? step = kind switch
         {
             StepKind.Configure => new ScheduleStep.Configure(
-                subject, reader.VarInt(), reader.Count(ScheduleRules.MaxBackups), reader.VarInt())
+                subject, reader.VarInt(), reader.ReadCount(ScheduleRules.MaxBackups), reader.VarInt())
             {
                 Encrypts = knowsKeys && reader.Remaining > 0 && reader.Bool(),
                 AllowsUnencrypted = level >= FeatureLevel.PlaintextSchedules && reader.Remaining > 0 && reader.Bool(),
@@ -206,7 +206,7 @@ public static class ScheduleBook
     }
 
     private static KeptPeriods ReadPeriods(ref ByteReader reader) => reader.Remaining > 0
-        ? new(reader.Count(ScheduleRules.MaxBackups), reader.Count(ScheduleRules.MaxBackups))
+        ? new(reader.ReadCount(ScheduleRules.MaxBackups), reader.ReadCount(ScheduleRules.MaxBackups))
         : default;
 
     private static void WriteAttempt(ByteWriter writer, BackupAttempt? attempt)
@@ -234,7 +234,7 @@ public static class ScheduleBook
     private static ImmutableArray<string> ReadIds(ref ByteReader reader)
     {
         ImmutableArray<string>.Builder ids = ImmutableArray.CreateBuilder<string>();
-        for (int left = reader.Count(ScheduleRules.MaxBackups); left > 0; left--) { ids.Add(reader.Text()); }
+        for (int left = reader.ReadCount(ScheduleRules.MaxBackups); left > 0; left--) { ids.Add(reader.Text()); }
         return ids.DrainToImmutable();
     }
 }

@@ -54,7 +54,7 @@ public sealed record AccessKey(
     {
         var key = new AccessKey(
             Text(ref from, MaxFieldBytes), Text(ref from, MaxFieldBytes), Text(ref from, MaxUserBytes),
-            from.Raw(from.Count(MaxFieldBytes)).ToArray(), unchecked((long)from.VarUInt()));
+            from.Raw(from.ReadCount(MaxFieldBytes)).ToArray(), unchecked((long)from.VarUInt()));
         if (key.Created is < 0 or > MaxCreated) { from.Raw(-1); }
         return key;
     }
@@ -72,7 +72,7 @@ public sealed record AccessKey(
 
     private static string Text(ref ByteReader from, int maxBytes)
     {
-        ReadOnlySpan<byte> bytes = from.Raw(from.Count(maxBytes));
+        ReadOnlySpan<byte> bytes = from.Raw(from.ReadCount(maxBytes));
         if (!Utf8.IsValid(bytes)) { from.Raw(-1); }
         return Encoding.UTF8.GetString(bytes);
     }

@@ -202,7 +202,7 @@ internal static class AuthStore
         bool hasPassword = reader.Bool();
         long passwordRevision = (long)reader.VarUInt();
         byte[] password = reader.Bytes().ToArray();
-        string[] roles = new string[reader.Count(reader.Remaining)];
+        string[] roles = new string[reader.ReadCount(reader.Remaining)];
         for (int i = 0; i < roles.Length; i++) { roles[i] = reader.Text(); }
         PasswordHistory? history = reader.Remaining > 0 ? PasswordHistory.Read(ref reader) : null;
         End(reader, value);
@@ -212,7 +212,7 @@ internal static class AuthStore
     private static KvRole ReadRole(string name, ReadOnlySpan<byte> value)
     {
         var reader = Begin(value);
-        var permissions = new KvPermission[reader.Count(reader.Remaining)];
+        var permissions = new KvPermission[reader.ReadCount(reader.Remaining)];
         for (int i = 0; i < permissions.Length; i++)
         {
             permissions[i] = new KvPermission((KvPermissionType)reader.VarInt(), reader.Bytes().ToArray(), reader.Bytes().ToArray());

@@ -71,7 +71,7 @@ public static class ClusterUsers
         return reader.Bytes().ToArray();
     }
 
-    /// <summary>The <see cref="KeyspaceList.LockId"/> that the operator's last unlock has released.</summary>
+    /// <summary>The <see cref="KeyspaceList.LockVersion"/> that the operator's last unlock has released.</summary>
     public static ulong ReleasedLock(IStoreReader source)
     {
         ArgumentNullException.ThrowIfNull(source);

@@ -30,7 +30,7 @@ public sealed record CopiedUser(
         (string name, byte[] password, byte[] verifier) =
             (reader.Text(), reader.Bytes().ToArray(), reader.Bytes().ToArray());
         ImmutableArray<string>.Builder roles = ImmutableArray.CreateBuilder<string>();
-        for (int left = reader.Count(reader.Remaining); left > 0; left--) { roles.Add(reader.Text()); }
+        for (int left = reader.ReadCount(reader.Remaining); left > 0; left--) { roles.Add(reader.Text()); }
         return new(name, password, verifier, roles.DrainToImmutable());
     }
 }

@@ -76,7 +76,7 @@ public sealed record KeyspaceGrant(string Keyspace, KeyspaceRight Right, string 
     internal static ImmutableArray<KeyspaceGrant> ReadAll(ref ByteReader reader)
     {
         ImmutableArray<KeyspaceGrant>.Builder grants = ImmutableArray.CreateBuilder<KeyspaceGrant>();
-        for (int left = reader.Count(reader.Remaining / 3); left > 0; left--) { grants.Add(Read(ref reader)); }
+        for (int left = reader.ReadCount(reader.Remaining / 3); left > 0; left--) { grants.Add(Read(ref reader)); }
         return grants.DrainToImmutable();
     }
 

@@ -24,7 +24,7 @@ public sealed class BlockCache
     // Blocks of engines with HasCacheReserve are protected while they fill at most an eighth of the budget.
     private const int ReserveDivisor = 8;
     private const ulong ReserveFlag = 1UL << 63; // Set in the file ids of engines that use the reserve.
-    private const int MaxChances = 3;
+    private const int MaxUsageCount = 3;
     private const int ScorePerMiss = 16; // A hit subtracts 1, so the score grows if more than 1 in 17 lookups miss.
     private const int HighMissScore = 8 * ScorePerMiss;
     private const int MaxMissScore = 8 * HighMissScore;
@@ -227,7 +227,7 @@ public sealed class BlockCache
                 if (!isForJob)
                 {
                     Hits++;
-                    slot.Chances = Math.Min(slot.Chances + 1, MaxChances);
+                    slot.UsageCount = Math.Min(slot.UsageCount + 1, MaxUsageCount);
                 }
 
                 slot.Block!.Acquire();
@@ -247,7 +247,7 @@ public sealed class BlockCache
                 if (key.HasReserve) { _reservedBytes += bytes; }
                 block.Acquire();
                 int older = _newestSlotByFile.GetValueOrDefault(key.File, NoSlot);
-                var slot = new Slot { Key = key, Block = block, Chances = chances, Older = older, Newer = NoSlot };
+                var slot = new Slot { Key = key, Block = block, UsageCount = chances, Older = older, Newer = NoSlot };
                 slot.Bytes = bytes;
                 if (_freeSlots.TryPop(out int index)) { _slots[index] = slot; }
                 else
@@ -280,9 +280,9 @@ public sealed class BlockCache
                 _hand = _hand + 1 < slots.Length ? _hand + 1 : 0;
                 ref Slot slot = ref slots[_hand];
                 if (slot.Block is null) { continue; }
-                if (slot.Chances > 0)
+                if (slot.UsageCount > 0)
                 {
-                    slot.Chances--;
+                    slot.UsageCount--;
                     continue;
                 }
 
@@ -317,7 +317,7 @@ public sealed class BlockCache
         public BlockKey Key;
         public Block? Block;
         public int Bytes;
-        public int Chances;
+        public int UsageCount;
         public int Older; // The slot's neighbors among the partition's slots of the same file.
         public int Newer;
     }

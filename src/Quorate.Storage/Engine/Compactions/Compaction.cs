@@ -36,7 +36,7 @@ internal sealed class Compaction
 
     // True if an output file is cut after a streak: a long sequence of records in which the two input levels do not
     // interleave. Later compactions can probably skip such a file.
-    public bool SplitsAtStreaks { get; init; }
+    public bool CutsAfterSingleLevelSequences { get; init; }
 
     public byte[] Smallest { get; }
 
@@ -63,7 +63,7 @@ internal sealed class Compaction
     // early.
     public int FileNumbersNeeded(EngineOptions options)
     {
-        bool hasStreaks = SplitsAtStreaks && Inputs.Any(options.IsSkippable);
+        bool hasStreaks = CutsAfterSingleLevelSequences && Inputs.Any(options.IsSkippable);
         long records = hasStreaks ? Inputs.Sum(static table => (long)table.Info.Records) : 0;
         return FileNumbersFor(Bytes, options) + Skipped.Length + (int)(records / options.MinSkippableRecords);
     }

@@ -20,7 +20,7 @@ internal static class CompactionPicker
         LevelTargets targets = TargetsOf(tables, options);
         int from = -1;
         Int128 maxScore = 999;
-        for (int level = 0; level < TableSet.Bottom; level++)
+        for (int level = 0; level < TableSet.BottomLevel; level++)
         {
             Int128 score = ScoreOf(tables, level, targets, options);
             if (score > maxScore)
@@ -59,7 +59,7 @@ internal static class CompactionPicker
     {
         LevelTargets targets = TargetsOf(tables, options);
         Int128 debt = ScoreOf(tables, 0, targets, options) > 999 ? tables.BytesOf(0) : 0;
-        for (int level = 1; level < TableSet.Bottom; level++) { debt += Int128.Max(0, tables.BytesOf(level) - targets.TargetOf(level)); }
+        for (int level = 1; level < TableSet.BottomLevel; level++) { debt += Int128.Max(0, tables.BytesOf(level) - targets.TargetOf(level)); }
         return (long)debt;
     }
 
@@ -93,12 +93,12 @@ internal static class CompactionPicker
     public static Compaction? PickMostlyRangeDeleted(TableSet tables) =>
         tables.MostlyRangeDeletedFiles.IsEmpty
             ? null
-            : PlanMerge(tables, TableSet.Bottom, tables.MostlyRangeDeletedFiles, TableSet.Bottom);
+            : PlanMerge(tables, TableSet.BottomLevel, tables.MostlyRangeDeletedFiles, TableSet.BottomLevel);
 
     private static Compaction PlanRewrite(TableSet tables, int level, TableFile file)
     {
         int toLevel =
-            tables.IsBottommost(level) && level > 0 ? level : NextNonEmptyLevel(tables, level, TableSet.Bottom);
+            tables.IsBottommost(level) && level > 0 ? level : NextNonEmptyLevel(tables, level, TableSet.BottomLevel);
         return PlanMerge(tables, level, level == 0 ? tables.Levels[0] : [file], toLevel);
     }
 
@@ -222,7 +222,11 @@ internal static class CompactionPicker
         Array.Fill(inputs, []);
         inputs[0] = upper;
         inputs[to] = [.. Overlapping(tables.Levels[to], upper).Where(table => !numbers.Contains(table.Info.Number))];
-        return new(tables, 0, to, [.. inputs]) { Skipped = skipped, SplitsAtStreaks = !inputs[to].IsEmpty };
+        return new(tables, 0, to, [.. inputs])
+        {
+            Skipped = skipped,
+            CutsAfterSingleLevelSequences = !inputs[to].IsEmpty,
+        };
     }
 
     private static Compaction PlanMerge(TableSet tables, int from, ImmutableArray<TableFile> upper, int to)
@@ -244,9 +248,9 @@ internal static class CompactionPicker
 
     private static int LowestUsedLevel(TableSet tables)
     {
-        int level = TableSet.Bottom;
+        int level = TableSet.BottomLevel;
         while (level > 0 && tables.Levels[level].IsEmpty) { level--; }
-        return level == 0 ? TableSet.Bottom : level;
+        return level == 0 ? TableSet.BottomLevel : level;
     }
 
     // Returns the tables that overlap any part of the key range from the smallest to the largest key of the other

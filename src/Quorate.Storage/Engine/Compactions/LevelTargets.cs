@@ -22,11 +22,11 @@ internal sealed class LevelTargets
     /// </param>
     public LevelTargets(long largestBytes, long baseBytes)
     {
-        Base = TableSet.Bottom;
+        Base = TableSet.BottomLevel;
         for (Int128 size = largestBytes; size > baseBytes && Base > 1; size /= MaxFactor) { Base--; }
-        Int128 factor = FactorOf(largestBytes, baseBytes, TableSet.Bottom - Base);
+        Int128 factor = FactorOf(largestBytes, baseBytes, TableSet.BottomLevel - Base);
         Int128 target = baseBytes;
-        for (int level = Base; level < TableSet.Bottom; level++)
+        for (int level = Base; level < TableSet.BottomLevel; level++)
         {
             _targets[level] = target;
             target = target * factor / 1000;

@@ -23,11 +23,11 @@ internal static class RangeDeletedFiles
     /// </param>
     public static ImmutableArray<TableFile> Find(TableSet tables, long minBytes)
     {
-        if (tables.RangeTombstoneSpan.IsEmpty || tables.BytesOf(TableSet.Bottom) < minBytes) { return []; }
+        if (tables.RangeTombstoneSpan.IsEmpty || tables.BytesOf(TableSet.BottomLevel) < minBytes) { return []; }
         KeyRanges newerRanges =
             tables.RangeTombstones[..^1].Aggregate(KeyRanges.None, static (all, ranges) => all.Union(ranges));
         var found = new List<TableFile>();
-        foreach (TableFile table in tables.Levels[TableSet.Bottom])
+        foreach (TableFile table in tables.Levels[TableSet.BottomLevel])
         {
             if (IsMostlyCovered(table, newerRanges)) { found.Add(table); }
             else if (IsWorthRewriting()) { break; }

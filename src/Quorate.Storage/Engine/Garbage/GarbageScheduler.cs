@@ -33,7 +33,7 @@ internal sealed class GarbageScheduler(EngineOptions options)
     private bool _isShortOfSpace;
     private bool _hasCompactionFailed;
     private bool _hasCollectionFailed;
-    private bool _isCollecting; // True if the last purge that was returned collects value files.
+    private bool _isCollectingValueFiles; // True if the last purge that was returned collects value files.
     // After a full compaction, large values are collected at the threshold of an idle store.
     private bool _isAfterFullCompaction;
     private ValueErasure _erasure;
@@ -168,7 +168,7 @@ internal sealed class GarbageScheduler(EngineOptions options)
             return erases ? NextValuePurge(tables) : null;
         }
 
-        _isCollecting = false;
+        _isCollectingValueFiles = false;
         for (; _tablesToPurge.Count > 0; _tablesToPurge.Dequeue())
         {
             for (int level = 0; level < TableSet.LevelCount; level++)
@@ -204,7 +204,7 @@ internal sealed class GarbageScheduler(EngineOptions options)
             return null;
         }
 
-        _isCollecting = true;
+        _isCollectingValueFiles = true;
         return (next.Table, next.Level, _values.RoundFiles);
     }
 
@@ -212,7 +212,7 @@ internal sealed class GarbageScheduler(EngineOptions options)
     public void OnPurgeDone(bool failed)
     {
         _isPassDue |= failed;
-        if (!_isCollecting) { _tablesToPurge.Dequeue(); }
+        if (!_isCollectingValueFiles) { _tablesToPurge.Dequeue(); }
         else if (failed)
         {
             _hasCollectionFailed = true;

@@ -79,7 +79,7 @@ internal sealed class ValueCollector(EngineOptions options)
 
     /// <summary>Marks every file that has garbage now, however little, for <see cref="TryBeginErasure"/>.</summary>
     public void MarkForErasure(TableSet tables) =>
-        _toErase = [.. tables.Values.WithGarbage.Select(static entry => entry.File.Number)];
+        _toErase = [.. tables.Values.FilesWithGarbage.Select(static entry => entry.File.Number)];
 
     /// <summary>Starts a round with some of the marked files. Returns false if no marked file is left.</summary>
     public bool TryBeginErasure(TableSet tables)
@@ -87,7 +87,7 @@ internal sealed class ValueCollector(EngineOptions options)
         if (_toErase.IsEmpty) { return false; }
         var files = new List<ulong>();
         long budget = RoundBytes(tables);
-        foreach ((ValueFile file, long live) in tables.Values.WithGarbage)
+        foreach ((ValueFile file, long live) in tables.Values.FilesWithGarbage)
         {
             if (budget <= 0 || CorruptFiles.Contains(file.Number) || _toErase.BinarySearch(file.Number) < 0)
             {
@@ -129,7 +129,7 @@ internal sealed class ValueCollector(EngineOptions options)
         for (long live = isShortOfSpace ? options.FileBytes / 4 : normalBytes; live < 2 * maxLive; live *= 2)
         {
             (ImmutableArray<ulong> files, long dead) =
-                tables.Values.PickSparsest(divisor, options.MinGarbageBytes, live, CorruptFiles);
+                tables.Values.PickFilesWithMostGarbage(divisor, options.MinGarbageBytes, live, CorruptFiles);
             if (TablesReferencing(tables, files).Sum(static entry => entry.Table.Bytes) / divisor <= dead)
             {
                 return files;
@@ -142,7 +142,7 @@ internal sealed class ValueCollector(EngineOptions options)
     private static IEnumerable<(TableFile Table, int Level)> TablesReferencing(
         TableSet tables, ImmutableArray<ulong> files)
     {
-        for (int level = TableSet.Bottom; level >= 0 && !files.IsEmpty; level--)
+        for (int level = TableSet.BottomLevel; level >= 0 && !files.IsEmpty; level--)
         {
             foreach (TableFile table in tables.Levels[level])
             {

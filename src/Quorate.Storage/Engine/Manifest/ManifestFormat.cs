@@ -47,9 +47,9 @@ internal sealed record ManifestEdit(
         if (type is not (ManifestFormat.EditType or ManifestFormat.EditWithEndsType)) { return null; }
         ulong nextFile = reader.VarUInt();
         LogPosition? position = reader.Bool() ? new(new(reader.VarUInt()), new(reader.VarUInt())) : null;
-        ulong[] removed = new ulong[reader.Count(reader.Remaining)];
+        ulong[] removed = new ulong[reader.ReadCount(reader.Remaining)];
         for (int i = 0; i < removed.Length; i++) { removed[i] = reader.VarUInt(); }
-        var added = new (int, TableInfo)[reader.Count(reader.Remaining / 6)];
+        var added = new (int, TableInfo)[reader.ReadCount(reader.Remaining / 6)];
         for (int i = 0; i < added.Length; i++)
         {
             int level = reader.U8();

@@ -207,7 +207,7 @@ internal sealed unsafe class MemTable : RefCounted
     }
 
     // True if a range deleted as of the sequence number contains a key with the prefix.
-    public bool HasRangeOverPrefix(ReadOnlySpan<byte> prefix, ulong sequence)
+    public bool HasRangeTombstoneForPrefix(ReadOnlySpan<byte> prefix, ulong sequence)
     {
         if (_deleted is not { } deleted || !deleted.Bounds.OverlapsPrefix(prefix)) { return false; }
         byte* range = deleted.Ranges.RangeFrom(prefix, sequence);
@@ -215,7 +215,7 @@ internal sealed unsafe class MemTable : RefCounted
     }
 
     // True if a range deleted as of the sequence number overlaps the bounds. An empty upper bound means no bound.
-    public bool HasRangesWithin(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
+    public bool HasRangeTombstonesWithin(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, ulong sequence)
     {
         if (_deleted is not { } deleted || !deleted.Bounds.Overlaps(lower, upper)) { return false; }
         byte* range = deleted.Ranges.RangeFrom(lower, sequence);
@@ -224,12 +224,13 @@ internal sealed unsafe class MemTable : RefCounted
 
     // True if a range deleted as of the sequence number contains the key.
     public bool IsRangeDeleted(ReadOnlySpan<byte> key, ulong sequence) =>
-        _deleted is { } deleted && deleted.Bounds.Contains(key) && RangeOf(key, sequence, out _, out _) != null;
+        _deleted is { } deleted && deleted.Bounds.Contains(key)
+            && FindRangeTombstone(key, sequence, out _, out _) != null;
 
     // Returns the node of the deleted range that contains the key as of the sequence number. The node's Key and Value
     // are the range's lower and upper bounds. If no range contains the key, returns null and sets before and after to
     // the neighboring ranges, each of which may be null.
-    public byte* RangeOf(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* after)
+    public byte* FindRangeTombstone(ReadOnlySpan<byte> key, ulong sequence, out byte* before, out byte* after)
     {
         before = after = null;
         return _deleted is { } deleted ? deleted.Ranges.FindRange(key, sequence, out before, out after) : null;
@@ -503,13 +504,14 @@ internal sealed unsafe class MemTable : RefCounted
 /// <summary>Iterates over a memtable as of a sequence number.</summary>
 /// <param name="table">The memtable.</param>
 /// <param name="sequence">The highest visible sequence number.</param>
-/// <param name="hidesOlder">True if the memtable has deleted ranges within the bounds of the scan.</param>
-internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool hidesOlder = false) : SourceCursor
+/// <param name="hasRangeTombstones">True if the memtable has deleted ranges within the bounds of the scan.</param>
+internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool hasRangeTombstones = false)
+    : SourceCursor
 {
     private byte* _node;
 
     // True if the previous key lay between the ranges _before and _after. The next key probably lies there too.
-    private bool _hasGap;
+    private bool _wasLastKeyInGap;
     private byte* _before;
     private byte* _after;
 
@@ -535,20 +537,20 @@ internal sealed unsafe class MemTableCursor(MemTable table, ulong sequence, bool
 
     public override void Previous() => _node = table.LastBefore(MemTable.Key(_node), hasKey: true, sequence);
 
-    public override bool HasRangeTombstones => hidesOlder;
+    public override bool HasRangeTombstones => hasRangeTombstones;
 
     public override bool TrySkipCoveredRange(SourceCursor older, bool isForward)
     {
         ReadOnlySpan<byte> key = older.Key;
-        if (!hidesOlder || IsInGap(key)) { return false; }
-        byte* range = table.RangeOf(key, sequence, out _before, out _after);
-        _hasGap = range == null;
-        if (_hasGap) { return false; }
+        if (!hasRangeTombstones || IsInGap(key)) { return false; }
+        byte* range = table.FindRangeTombstone(key, sequence, out _before, out _after);
+        _wasLastKeyInGap = range == null;
+        if (_wasLastKeyInGap) { return false; }
         if (isForward) { older.Seek(MemTable.Value(range)); }
         else { older.SeekBefore(MemTable.Key(range)); }
         return true;
     }
 
     private bool IsInGap(ReadOnlySpan<byte> key) =>
-        _hasGap && (_before == null || MemTable.Value(_before).SequenceCompareTo(key) <= 0) && (_after == null || key.SequenceCompareTo(MemTable.Key(_after)) < 0);
+        _wasLastKeyInGap && (_before == null || MemTable.Value(_before).SequenceCompareTo(key) <= 0) && (_after == null || key.SequenceCompareTo(MemTable.Key(_after)) < 0);
 }

@@ -30,7 +30,7 @@ internal sealed class DamageSkippingCursor(
                 move();
                 return;
             }
-            catch (CorruptFileException) when (TakeDamagedEnd() is { } lastKey)
+            catch (CorruptFileException) when (TakeDamagedBlockLastKey() is { } lastKey)
             {
                 onBlockSkipped(lastKey);
                 move = () => base.Seek([.. lastKey, 0]);

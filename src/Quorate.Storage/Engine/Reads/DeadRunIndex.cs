@@ -15,7 +15,7 @@ internal sealed class DeadRunIndex(Func<ulong> writerSequence)
 
     private const long MaxBytes = 2 * 1024 * 1024; // The memory limit of the runs, and separately of the reports.
     private const int MaxRevalidationSteps = 10_000; // About a millisecond.
-    private const int MaxUnusedPeriods = 6;
+    private const int MaxChecksWithoutUse = 6;
 
     private readonly object _gate = new(); // Guards _reports, _reportBytes and changes to _sharedRuns.
     private readonly Prng _random = new(1);
@@ -23,7 +23,7 @@ internal sealed class DeadRunIndex(Func<ulong> writerSequence)
     private List<(KeyRange Run, ulong Sequence)>? _reports;
     private volatile SharedRuns? _sharedRuns;
     private long _reportBytes;
-    private int _unusedPeriods;
+    private int _checksWithoutUse;
 
     /// <summary>The runs as of the engine's last write.</summary>
     public DeadRunTree? Runs { get; private set; }
@@ -35,7 +35,7 @@ internal sealed class DeadRunIndex(Func<ulong> writerSequence)
     public void CountSkips(int steps) => Skips += steps;
 
     /// <summary>Records that a cursor has used the runs. May be called on any thread.</summary>
-    public void MarkUsed() => _unusedPeriods = 0;
+    public void MarkUsed() => _checksWithoutUse = 0;
 
     /// <summary>
     /// Drops all runs if no run was used during the last several calls of this method, because the runs slow down each
@@ -43,7 +43,7 @@ internal sealed class DeadRunIndex(Func<ulong> writerSequence)
     /// </summary>
     public void DropIfUnused()
     {
-        if (Runs is not null && ++_unusedPeriods > MaxUnusedPeriods) { Runs = null; }
+        if (Runs is not null && ++_checksWithoutUse > MaxChecksWithoutUse) { Runs = null; }
     }
 
     /// <summary>Records a put, which splits the run that contains the key.</summary>

@@ -376,11 +376,11 @@ internal sealed class ReadPools(EngineContext context)
 
     public ReadCounter? Counter { get; } = context.Options.Counter;
 
-    public RangeNotes Notes => context.Notes;
+    public RangeDigestCache DigestCache => context.DigestCache;
 
     public PublishHistory Publishes => context.Publishes;
 
-    public bool ReadsDisk => context.Cache.HasHighMissRate && context.Files.BenefitsFromPrefetch;
+    public bool IsDiskBound => context.Cache.HasHighMissRate && context.Files.BenefitsFromPrefetch;
 
     /// <summary>Empties the pools of an idle engine.</summary>
     public void Trim()

@@ -59,7 +59,7 @@ internal sealed class ReadState : RefCounted
     {
         foreach (MemTable table in MemTables)
         {
-            if (table.HasRangeOverPrefix(prefix, sequence)) { return true; }
+            if (table.HasRangeTombstoneForPrefix(prefix, sequence)) { return true; }
         }
 
         if (!Tables.RangeTombstoneSpan.OverlapsPrefix(prefix)) { return false; }
@@ -83,7 +83,7 @@ internal sealed class ReadState : RefCounted
     {
         for (int i = 0; i < MemTables.Length; i++)
         {
-            bool hasRangeTombstones = MemTables[i].HasRangesWithin(lower, upper, sequence);
+            bool hasRangeTombstones = MemTables[i].HasRangeTombstonesWithin(lower, upper, sequence);
             sources[i] = new MemTableCursor(MemTables[i], sequence, hasRangeTombstones);
         }
 
@@ -115,7 +115,7 @@ internal sealed class ReadView(ReadPools pools) : IReadView
 
     public LogIndex AppliedIndex { get; private set; }
 
-    public bool BenefitsFromPrefetch => pools.ReadsDisk;
+    public bool BenefitsFromPrefetch => pools.IsDiskBound;
 
     public ReadState State => _state ?? throw new ObjectDisposedException(nameof(IReadView));
 
@@ -164,10 +164,11 @@ internal sealed class ReadView(ReadPools pools) : IReadView
 
     // A cursor that skips damaged blocks must not report key ranges as deleted to the DeadRunIndex, because those
     // blocks may hold live rows.
-    public ICursor OpenScan(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, Action<byte[]>? skipped) =>
+    public ICursor OpenScan(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper, Action<byte[]>? onSkippedBlock) =>
         new StoreCursor(
-            State, _sequence, lower, upper, skipped is null ? _deadRunHints : default, pools.Counter, BlockUse.Sample,
-            skipped);
+            State, _sequence, lower, upper, onSkippedBlock is null ? _deadRunHints : default, pools.Counter,
+            BlockUse.Sample,
+            onSkippedBlock);
 
     public void PrefetchFor(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from) => Reader.PrefetchFor(State, _sequence, prefix, from);
 
@@ -177,10 +178,10 @@ internal sealed class ReadView(ReadPools pools) : IReadView
     }
 
     public void CacheRangeDigests(
-        IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges) => pools.Notes.Store(ranges, _sequence);
+        IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges) => pools.DigestCache.Store(ranges, _sequence);
 
     public UInt128? FindRangeDigest(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) =>
-        pools.Notes.Find(State, _sequence, lower, upper);
+        pools.DigestCache.Find(State, _sequence, lower, upper);
 
     // Returns false only if it is certain that the range was not written after the given log entry. Files store no
     // sequence numbers, so this can be certain only while the memtables still contain all writes since that entry.

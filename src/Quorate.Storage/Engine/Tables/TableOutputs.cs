@@ -19,7 +19,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     private TableWriter? _writer;
     private ValueWriter? _valueWriter;
     private byte[] _outputLowerBound = []; // The lower bound of the current output.
-    private int _skippedPassed; // The number of SkippedTables that lie before _outputLowerBound.
+    private int _nextSkippedIndex; // The number of SkippedTables that lie before _outputLowerBound.
     private long _streakLength; // The number of records of the current streak in the current output.
     private bool _isFromLowerLevel; // The current record comes from the lower level.
 
@@ -49,7 +49,7 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
 
     // True if a reserved file number is available for another output. If none is, the current output grows beyond its
     // target size.
-    private bool HasSpareNumber => UsedNumbers + SkippedTables.Length - _skippedPassed < reservedNumbers;
+    private bool HasSpareNumber => UsedNumbers + SkippedTables.Length - _nextSkippedIndex < reservedNumbers;
 
     // Registers an existing value file that added records may point into.
     public void AddValueFile(ValueFile file) => _valueFiles.Add(file);
@@ -134,10 +134,10 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
     private TableWriter GetTableWriter(ReadOnlySpan<byte> key, long targetFileBytes)
     {
         if (context.Options.ChecksKeyOrder) { CheckOrder(key); }
-        while (_skippedPassed < SkippedTables.Length
-            && key.SequenceCompareTo(SkippedTables[_skippedPassed].Info.Smallest) >= 0)
+        while (_nextSkippedIndex < SkippedTables.Length
+            && key.SequenceCompareTo(SkippedTables[_nextSkippedIndex].Info.Smallest) >= 0)
         {
-            TableInfo skipped = SkippedTables[_skippedPassed++].Info;
+            TableInfo skipped = SkippedTables[_nextSkippedIndex++].Info;
             Invariant.Holds(!skipped.IsInBounds(key), $"a record lies within the skipped table {skipped.Number}");
             FinishOutputBefore(skipped.End);
         }
@@ -151,7 +151,11 @@ internal sealed class TableOutputs(EngineContext context, int level, ulong first
 
     public void Finish()
     {
-        while (_skippedPassed < SkippedTables.Length) { FinishOutputBefore(SkippedTables[_skippedPassed++].Info.End); }
+        while (_nextSkippedIndex < SkippedTables.Length)
+        {
+            FinishOutputBefore(SkippedTables[_nextSkippedIndex++].Info.End);
+        }
+
         FinishOutputBefore(default);
         if (UsedNumbers > 0) { context.Files.SyncDirectory(context.Directory); }
         _valueFiles.Dispose();

@@ -12,7 +12,7 @@ namespace Quorate.Storage.Engine;
 internal sealed class TableSet : RefCounted
 {
     public const int LevelCount = 7; // With default options, the bottom level can hold 64 MiB * 10^5.
-    public const int Bottom = LevelCount - 1;
+    public const int BottomLevel = LevelCount - 1;
 
     private readonly long[] _bytes = new long[LevelCount];
     private readonly long[] _compensatedBytes = new long[LevelCount];
@@ -36,8 +36,8 @@ internal sealed class TableSet : RefCounted
             }
         }
 
-        _bottomRecordBytes = levels[Bottom].IsEmpty ? 0 : _bytes[Bottom] / levels[Bottom].Sum(static table => (long)table.Info.Records);
-        for (int level = 1; level < Bottom; level++)
+        _bottomRecordBytes = levels[BottomLevel].IsEmpty ? 0 : _bytes[BottomLevel] / levels[BottomLevel].Sum(static table => (long)table.Info.Records);
+        for (int level = 1; level < BottomLevel; level++)
         {
             _compensatedBytes[level] = levels[level].Sum(table => CompensatedBytesOf(table));
         }
@@ -48,7 +48,7 @@ internal sealed class TableSet : RefCounted
         RangeTombstones = [.. Runs.Select(RangeTombstonesOf)];
         MaxWriteTimeFrom = [.. Runs.Select((_, first) => Runs.Skip(first).Max(static run => run.Max(static table => table.Properties.MaxWriteTime)))];
         RangeTombstoneSpan = RangeTombstones.Aggregate(KeyRanges.None, static (span, ranges) => ranges.IsEmpty ? span : span.BoundingRangeWith(ranges[0].Lower, ranges[^1].Upper));
-        Hidden = RangeTombstoneSpan.IsEmpty ? [] : FindRangeDeletedFiles();
+        FullyRangeDeletedFiles = RangeTombstoneSpan.IsEmpty ? [] : FindRangeDeletedFiles();
     }
 
     public ImmutableArray<ImmutableArray<TableFile>> Levels { get; }
@@ -84,7 +84,7 @@ internal sealed class TableSet : RefCounted
     public ImmutableArray<TableFile> SkippableFiles { get; private set; } = [];
 
     // The files that newer range tombstones cover entirely.
-    public ImmutableArray<TableFile> Hidden { get; }
+    public ImmutableArray<TableFile> FullyRangeDeletedFiles { get; }
 
     // The number of sorted runs (Pebble's sublevels) in level 0. A point read consults at most one file of each run.
     public int Level0Runs { get; }
@@ -330,7 +330,7 @@ internal class LevelCursor(ImmutableArray<TableFile> tables, BlockUse use, KeyRa
     }
 
     /// <inheritdoc cref="TableCursor.TakeDamagedBlockLastKey"/>
-    protected byte[]? TakeDamagedEnd() => _cursor.TakeDamagedBlockLastKey();
+    protected byte[]? TakeDamagedBlockLastKey() => _cursor.TakeDamagedBlockLastKey();
 
     // A file may have no record in the direction of the move, because a range tombstone extends its bounds or a shard
     // split has narrowed them.

@@ -30,10 +30,10 @@ internal sealed class TableWriter : IDisposable
     private readonly ByteWriter _pointerBuffer = new();
     private readonly CompressionBackoff _backoff = new();
     // For each value file, the number and size of the values that this table points to. Finish adds the files' lengths.
-    private readonly List<ValueFileUsage> _valueFileUses = [];
+    private readonly List<ValueFileUsage> _valueFileUsages = [];
 
     // Maps a value file's number to its index in _valueFileUses.
-    private readonly Dictionary<ulong, int> _useIndexByFile = [];
+    private readonly Dictionary<ulong, int> _usageIndexByFile = [];
     private long _flushedBytes;
     private byte[]? _smallest;
     private byte[] _largest = [];
@@ -84,13 +84,13 @@ internal sealed class TableWriter : IDisposable
         _pointerBuffer.Clear();
         pointer.Write(_pointerBuffer, head);
         _data.Add(key, _pointerBuffer.Written, isTombstone: false, isSeparated: true);
-        if (!_useIndexByFile.TryGetValue(pointer.File, out int index))
+        if (!_usageIndexByFile.TryGetValue(pointer.File, out int index))
         {
-            _useIndexByFile[pointer.File] = index = _valueFileUses.Count;
-            _valueFileUses.Add(new(pointer.File, 0, 0, 0));
+            _usageIndexByFile[pointer.File] = index = _valueFileUsages.Count;
+            _valueFileUsages.Add(new(pointer.File, 0, 0, 0));
         }
 
-        ref ValueFileUsage use = ref CollectionsMarshal.AsSpan(_valueFileUses)[index];
+        ref ValueFileUsage use = ref CollectionsMarshal.AsSpan(_valueFileUsages)[index];
         use = use with { Values = use.Values + 1, Bytes = use.Bytes + pointer.StoredBytes };
         if (pointer.IsLarge) { _largeBytes += pointer.StoredBytes; }
         OnRecordAdded(key, pointer.ValueLength);
@@ -116,7 +116,7 @@ internal sealed class TableWriter : IDisposable
         // Readers rely on every table having a record. A tombstone for the first key of a deleted range is harmless.
         if (_records == 0 && !ranges.IsEmpty) { Add(ranges[0].Lower, default, isTombstone: true); }
         Invariant.Holds(_records > 0, $"table {_number} is empty");
-        Invariant.Holds((ranges.IsEmpty && _valueFileUses.Count == 0) || _version != TableFormat.PlainVersion, $"table {_number} was begun for records alone");
+        Invariant.Holds((ranges.IsEmpty && _valueFileUsages.Count == 0) || _version != TableFormat.PlainVersion, $"table {_number} was begun for records alone");
         if (_data.Count > 0) { FinishDataBlock(); }
         for (int level = 0; level < _index.Count - 1; level++)
         {
@@ -128,14 +128,14 @@ internal sealed class TableWriter : IDisposable
         BloomFilter.Build(_filterHashes, _options.BloomBitsPerKey, block);
         BlockHandle filter = WriteBlock(block.Written);
         block.Clear();
-        _valueFileUses.Sort(static (a, b) => a.File.CompareTo(b.File));
+        _valueFileUsages.Sort(static (a, b) => a.File.CompareTo(b.File));
         var properties = new TableProperties(_records, _tombstones, _blocks, _keyBytes, _valueBytes, _smallest!, _largest, ranges)
         {
             MaxWriteTime = _keys.WrittenAt is null ? ulong.MaxValue : _maxWriteTime,
-            Values = [.. _valueFileUses.Select(use => use with { Length = values.LengthOf(use.File) })],
+            Values = [.. _valueFileUsages.Select(use => use with { Length = values.LengthOf(use.File) })],
         };
         uint version = _largeBytes > 0 ? TableFormat.ValueHeadsVersion
-            : _valueFileUses.Count > 0 ? TableFormat.ValuePointersVersion
+            : _valueFileUsages.Count > 0 ? TableFormat.ValuePointersVersion
             : ranges.IsEmpty ? _version : Math.Max(_version, TableFormat.RangeTombstonesVersion);
         properties.Write(block, version);
         BlockHandle propertiesHandle = WriteBlock(block.Written);

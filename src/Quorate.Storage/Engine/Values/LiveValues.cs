@@ -27,7 +27,7 @@ internal sealed class LiveValues
     public IEnumerable<ValueFile> Files => _files.Select(static entry => entry.File);
 
     // The files that contain at least one dead value.
-    public IEnumerable<(ValueFile File, long Live)> WithGarbage =>
+    public IEnumerable<(ValueFile File, long Live)> FilesWithGarbage =>
         _files.Where(static entry => DeadBytesOf(entry.File, entry.Live) > 0);
 
     // The total size of the files, excluding the value hashes that are stored at the end of each file.
@@ -50,7 +50,7 @@ internal sealed class LiveValues
     // dead bytes reach both minDead and 1/divisor of all bytes. Files are picked in descending order of their fraction
     // of dead bytes, while that fraction is at least 1/divisor and the picked live bytes stay within maxLive. The first
     // file may exceed maxLive, and if no file is excluded, it may also have a lower fraction.
-    public (ImmutableArray<ulong> Files, long Dead) PickSparsest(
+    public (ImmutableArray<ulong> Files, long Dead) PickFilesWithMostGarbage(
         int divisor, long minDead, long maxLive, ImmutableSortedSet<ulong> excluded)
     {
         if (DeadBytes < Math.Max(minDead, Bytes / divisor)) { return ([], 0); }

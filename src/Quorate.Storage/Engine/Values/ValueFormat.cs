@@ -41,8 +41,8 @@ internal readonly record struct ValuePointer(ulong File, long Offset, int Length
         var reader = new ByteReader(bytes);
         ulong file = reader.VarUInt();
         ulong offset = reader.VarUInt();
-        int length = reader.Count(BlockBuilder.SeparatedFlag - 1);
-        int largeLength = reader.AtEnd ? 0 : length + reader.Count(BlockBuilder.SeparatedFlag - 1);
+        int length = reader.ReadCount(BlockBuilder.SeparatedFlag - 1);
+        int largeLength = reader.AtEnd ? 0 : length + reader.ReadCount(BlockBuilder.SeparatedFlag - 1);
         head = reader.Raw(reader.Remaining);
         bool isValid = !reader.Failed && length > 0 && offset <= long.MaxValue / 2
             && head.Length <= largeLength && largeLength <= StoredBlock.MaxRatio * length;
@@ -69,7 +69,7 @@ internal readonly record struct ValueFileUsage(ulong File, long Length, long Val
     // Returns null unless the entries are consistent and sorted by file number.
     public static ValueFileUsage[]? TryRead(ref ByteReader reader)
     {
-        var uses = new ValueFileUsage[reader.Count(reader.Remaining / 4)];
+        var uses = new ValueFileUsage[reader.ReadCount(reader.Remaining / 4)];
         for (int i = 0; i < uses.Length; i++)
         {
             (ulong file, ulong length, ulong values, ulong bytes) = (reader.VarUInt(), reader.VarUInt(), reader.VarUInt(), reader.VarUInt());

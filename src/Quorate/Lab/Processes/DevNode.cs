@@ -200,7 +200,7 @@ internal sealed partial class DevNode : IDisposable
         string[] script = ["-c", $"trap '' INT; read end; kill -CONT {Pid}"];
         var guard = new ProcessStartInfo("/bin/sh", script) { RedirectStandardInput = true };
         _guard = File.Exists(guard.FileName) ? Process.Start(guard) : null;
-        Signal(Platform.Numbers.StopSignal);
+        Signal(Platform.Constants.StopSignal);
         IsPaused = true;
         Status = null;
     }
@@ -208,7 +208,7 @@ internal sealed partial class DevNode : IDisposable
     /// <summary>SIGCONT.</summary>
     public void Resume()
     {
-        if (IsRunning && IsPaused) { Signal(Platform.Numbers.ContinueSignal); }
+        if (IsRunning && IsPaused) { Signal(Platform.Constants.ContinueSignal); }
         EndPause();
     }
 

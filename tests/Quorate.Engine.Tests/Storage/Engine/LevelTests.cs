@@ -32,7 +32,7 @@ public sealed class LevelTests
         Assert.Equal(expectedBase, shape.Base);
         for (int level = 1; level < expectedBase; level++) { Assert.Equal(0, (long)shape.TargetOf(level)); }
         double[] targets = [.. expected.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(double.Parse)];
-        Assert.Equal(TableSet.Bottom - expectedBase, targets.Length);
+        Assert.Equal(TableSet.BottomLevel - expectedBase, targets.Length);
         for (int i = 0; i < targets.Length; i++)
         {
             Assert.InRange((double)shape.TargetOf(expectedBase + i) / Unit, targets[i] * 0.98, targets[i] * 1.02);

@@ -225,7 +225,7 @@ public sealed class QueueCompactionTests(ITestOutputHelper output)
         public long[] RowsOfBottomFiles() =>
         [
             .. ManifestContent.Read(_disk, "shard/MANIFEST").State.Tables
-                .Where(static entry => entry.Level == TableSet.Bottom)
+                .Where(static entry => entry.Level == TableSet.BottomLevel)
                 .OrderBy(static entry => EngineWorld.Text(entry.Table.Smallest), StringComparer.Ordinal)
                 .Select(static entry => (long)entry.Table.Records),
         ];

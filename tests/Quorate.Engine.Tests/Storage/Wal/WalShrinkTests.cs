@@ -14,12 +14,12 @@ public sealed class WalShrinkTests
     public void A_log_shrinks_only_after_a_quiet_period()
     {
         (SimDisk disk, WalModel model, WriteAheadLog log) = Fill();
-        log.EndPeriod();
+        log.CheckForShrinking();
         Assert.False(log.TryShrink());
         Assert.True(disk.UsedBytes() > 4 * Options.SegmentBytes);
         Shrink(log);
         Assert.Equal(2 * 16 * 1024, disk.UsedBytes());
-        log.EndPeriod();
+        log.CheckForShrinking();
         Assert.False(log.TryShrink());
         disk.Crash();
         Assert.Equal(model.Text(), WalModel.Text(WriteAheadLog.Read(disk, "wal")));
@@ -69,7 +69,7 @@ public sealed class WalShrinkTests
         for (ulong cut = 1; ; cut++)
         {
             (SimDisk disk, WalModel model, WriteAheadLog log) = Fill();
-            log.EndPeriod();
+            log.CheckForShrinking();
             disk.CrashAtChange = disk.Changes + (long)cut;
             try
             {
@@ -88,7 +88,7 @@ public sealed class WalShrinkTests
 
     private static void Shrink(WriteAheadLog log)
     {
-        log.EndPeriod();
+        log.CheckForShrinking();
         for (int steps = 0; log.TryShrink(); steps++) { Assert.True(steps < 100); }
         log.PrepareNext();
     }

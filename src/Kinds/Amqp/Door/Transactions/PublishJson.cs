@@ -27,7 +27,7 @@ internal static class PublishJson
     public static PublishStep Read(JsonElement operation, PartRequest request)
     {
         // Nobody can name a group for a relayed event, so it follows the rules of an AMQP publish.
-        bool hasTerms = request is { Level: >= FeatureLevel.PublishTerms, IsRelayed: false };
+        bool hasTerms = request is { Level: >= FeatureLevel.TransactionPublishOptions, IsRelayed: false };
         string host = QueueQueries.DefaultHost;
         (bool? isMandatory, string? group, string? deduplication, int? delay) = (null, null, null, null);
         MessageProperties properties = default(MessageProperties).With(MessageProperty.DeliveryMode, [Persistent]);

@@ -73,7 +73,7 @@ internal sealed class QueueSource(Func<string, QueueKeyspace> keyspaceOf) : IMes
         (MessageRequest request, QueueKeyspace keyspace) = (queue.Call.Request, queue.Keyspace);
         (int max, TimeSpan wait) = (request.Max ?? 1, request.Wait);
         int? seconds = request.Number("visibilitySeconds", 1, QueueAttributes.MaxVisibility);
-        bool repeatsAlone = queue.Call.Sender.Level >= FeatureLevel.LoneRedeliveries;
+        bool repeatsAlone = queue.Call.Sender.Level >= FeatureLevel.UnbatchedRedeliveries;
         long began = keyspace.Scheduler.GetTimestamp();
         while (true)
         {

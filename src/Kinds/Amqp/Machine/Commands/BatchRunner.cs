@@ -66,7 +66,7 @@ internal static class BatchRunner
 
     private static ReadOnlySpan<byte> Next(scoped ref ByteReader from, out Op operation, out long channel)
     {
-        (operation, channel) = ((Op)from.U8(), from.Count(int.MaxValue));
+        (operation, channel) = ((Op)from.U8(), from.ReadCount(int.MaxValue));
         return from.Raw((int)Math.Min(from.U32(), int.MaxValue));
     }
 

@@ -11,7 +11,7 @@ public static class ReceiptOperations
     /// <summary>Takes ready messages for some milliseconds. <see cref="Received"/> reads the result.</summary>
     /// <remarks>
     /// With <paramref name="repeatsAlone"/>, a message that was delivered before comes alone, so that a crash of its
-    /// consumer counts for no other. That needs <see cref="FeatureLevel.LoneRedeliveries"/>.
+    /// consumer counts for no other. That needs <see cref="FeatureLevel.UnbatchedRedeliveries"/>.
     /// </remarks>
     public static void Receive(
         this BatchWriter batch, string queue, int most, long milliseconds, bool repeatsAlone = false)

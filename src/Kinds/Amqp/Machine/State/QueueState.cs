@@ -147,7 +147,7 @@ internal sealed class QueueState
         _level = Head.DateLead is null ? level : Math.Max(level, FeatureLevel.CountedOutages);
         Topology.ShowTrace(Has(FeatureLevel.RabbitMqDetails));
         _mayChangeSome.Clear();
-        (_users.IsStrict, _usersOfStep) = (Has(FeatureLevel.HostGrants), null);
+        (_users.IsStrict, _usersOfStep) = (Has(FeatureLevel.VirtualHostGrants), null);
         (Store, Clock, Now, Budget) = (store, clock + Head.Downtime, now, Budgets.RowsPerCommand);
         (Connection, Channel, Rights, IsShort, IsInterrupted) = (null, 0, default, false, false);
         Dispatcher.Begin();

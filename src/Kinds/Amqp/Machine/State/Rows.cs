@@ -109,7 +109,7 @@ internal static class Rows
 
     /// <summary>Reads a name or a routing key. One that is too long makes the reader fail.</summary>
     public static string Name(this ref ByteReader from) =>
-        Encoding.UTF8.GetString(from.Raw(from.Count(QueueLimits.NameBytes)));
+        Encoding.UTF8.GetString(from.Raw(from.ReadCount(QueueLimits.NameBytes)));
 }
 
 /// <summary>A row that the machine keeps in memory, and writes once for commands that are published together.</summary>

@@ -18,7 +18,7 @@ public sealed record AckStep(Receipt Receipt) : PartStep;
 /// <param name="Encoded">What <see cref="Message.Write"/> wrote.</param>
 public sealed record PublishStep(string VirtualHost, bool IsMandatory, ReadOnlyMemory<byte> Encoded) : PartStep
 {
-    /// <summary>Null for the rules of an AMQP publish. Terms need <see cref="FeatureLevel.PublishTerms"/>.</summary>
+    /// <summary>Null for the rules of an AMQP publish. Terms need <see cref="FeatureLevel.TransactionPublishOptions"/>.</summary>
     public SendTerms? Terms { get; init; }
 }
 
@@ -70,7 +70,7 @@ public sealed record QueuePart(KvCaller Caller, ImmutableArray<PartStep> Steps)
         var copies = new List<int?>();
         for (var from = new ByteReader(results); from.Remaining > 0;)
         {
-            copies.Add(from.Count(int.MaxValue) is > 0 and int number ? number - 1 : null);
+            copies.Add(from.ReadCount(int.MaxValue) is > 0 and int number ? number - 1 : null);
         }
 
         return copies;
@@ -116,7 +116,7 @@ public sealed record QueuePart(KvCaller Caller, ImmutableArray<PartStep> Steps)
         var from = new ByteReader(bytes.Span);
         if (from.U8() != Format) { return null; }
         KvCaller caller = Connection.ReadCaller(ref from);
-        var steps = new PartStep[from.Count(TransactionLimits.MaxOperations)];
+        var steps = new PartStep[from.ReadCount(TransactionLimits.MaxOperations)];
         for (int i = 0; i < steps.Length; i++)
         {
             byte kind = from.U8();

@@ -219,7 +219,7 @@ internal sealed class QueuePartRunner(QueuePartRunner.Beginning begin) : ITransa
         var message = Message.Read(publish.Encoded.Span);
 
         // Only a rejection publishes a message that has died. Its queues must count it as a dead letter.
-        if (message.HasDied && level >= FeatureLevel.RejectedLetters) { message = message with { Visited = [] }; }
+        if (message.HasDied && level >= FeatureLevel.RejectionDeadLetters) { message = message with { Visited = [] }; }
         if (publish.Terms is { } terms) { SendRules.Publish(_state, publish.Encoded.Span, terms); }
         else { _state.Publisher.Publish(message, publish.Encoded.Span); }
 

@@ -45,7 +45,7 @@ internal sealed class OperationMeter(TableOperation? operation) : CallMeter(oper
         TimeSpan took = End(outcome, begun);
         SlowRequests slow = call.Keyspace.SlowRequests;
         bool hasFailed = outcome is CallOutcome.Unavailable or CallOutcome.Failed;
-        if ((hasFailed || took >= RequestTimes.Slow) && slow.TryEnter()) { slow.Recent.Add(Describe()); }
+        if ((hasFailed || took >= RequestTimes.SlowThreshold) && slow.TryEnter()) { slow.Recent.Add(Describe()); }
         if (slow.Traces?.Wants(call.Header("traceparent"), call.Times, out ActivityContext parent) == true)
         {
             slow.Traces.Add(new($"DynamoDB.{Call}", Describe(), begun, parent, call.Shard, Attributes(call, session))

@@ -53,7 +53,7 @@ internal sealed record PortDefault(int Port, string Header, string Value)
         if (known.IsEmpty) { return ([], known); }
         var from = new ByteReader(known.Span);
         ImmutableArray<PortDefault> rules = from.List(
-            known.Length, static (ref one) => new PortDefault(one.Count(ushort.MaxValue), one.Text(), one.Text()));
+            known.Length, static (ref one) => new PortDefault(one.ReadCount(ushort.MaxValue), one.Text(), one.Text()));
         return (rules, known[^from.Remaining..]);
     }
 }

@@ -23,7 +23,7 @@ internal sealed class VoterClocks(ShardClient client, TimeProvider clock)
     public async Task<long> AgreeAsync(ShardId shard)
     {
         INodeClient node = client.Node;
-        if (node.Level >= FeatureLevel.AgreedTime) { return node.ReachedTime.ToUnixTimeSeconds(); }
+        if (node.Level >= FeatureLevel.AgreedTime) { return node.MajorityReachedTime.ToUnixTimeSeconds(); }
         if (node.StatusOf(shard) is not { } status) { return 0; }
         using var timeout = new CancellationTokenSource(Timeout, clock);
         IEnumerable<NodeId> voters = status.Members.Select(static member => member.Node).Except(status.Learners);

@@ -64,7 +64,7 @@ internal sealed class CatalogueCopier(TableKeyspace keyspace, Keyspace map)
     public async Task<bool> ResyncAsync(int givenUp, CancellationToken stop)
     {
         // A recovery leaves the indexes of a single shard intact, and a rebuild would make them unreadable.
-        var resync = new ResyncShards(givenUp > map.LostBeforeSharding ? givenUp : 0);
+        var resync = new ResyncShards(givenUp > map.LostMembersBeforeSharding ? givenUp : 0);
         using (IReadView? view = keyspace.ShardClient.OpenNow(map.Shard))
         {
             if (view is not null && !resync.IsDue(view)) { return true; }

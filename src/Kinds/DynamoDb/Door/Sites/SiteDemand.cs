@@ -19,7 +19,7 @@ internal sealed record SiteDemand(int Sites, ImmutableArray<byte[]> Rows, bool S
     public static (SiteDemand Demand, ReadOnlyMemory<byte> Body)? Split(ReadOnlyMemory<byte> body)
     {
         var from = new ByteReader(body.Span);
-        var demand = new SiteDemand(from.Count(KeyspaceSite.MaxCount), SiteVersions.ReadRows(ref from), from.Bool())
+        var demand = new SiteDemand(from.ReadCount(KeyspaceSite.MaxCount), SiteVersions.ReadRows(ref from), from.Bool())
         {
             Token = from.Optional(Invocation.Read),
         };

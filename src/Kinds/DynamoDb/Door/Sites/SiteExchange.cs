@@ -61,7 +61,7 @@ internal sealed class SiteExchange(TableKeyspace keyspace) : IShardJob
             return;
         }
 
-        SiteCensus census = report.CensusOf(map);
+        SiteHealth census = report.SiteHealthOf(map);
         IEnumerable<KeyspaceSite> kept = map.Sites.Where(one => !census.HasNoMembers(one));
         var roster = new SiteRoster(map.SitesVersion, [.. kept.Select(static one => one.Shard)]);
         if (census.HasNoMembers(own) || !roster.Replaces(links.Roster)) { return; }

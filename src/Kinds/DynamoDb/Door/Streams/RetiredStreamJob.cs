@@ -17,7 +17,7 @@ internal sealed class RetiredStreamJob(TableKeyspace keyspace) : IShardJob
 
     // A minority of wrong clocks cannot advance this time.
     private bool IsOldestDue => _oldest?.Retirement is { } end
-        && (end.Due <= keyspace.Node.ReachedTime.ToUnixTimeMilliseconds() || IsOverQuota);
+        && (end.Due <= keyspace.Node.MajorityReachedTime.ToUnixTimeMilliseconds() || IsOverQuota);
 
     // No request deletes a retired stream, so users could not free its space otherwise.
     private bool IsOverQuota => keyspace.Node.Level >= FeatureLevel.StreamQuotas

@@ -52,7 +52,7 @@ public sealed record ExpireItems(long TableId, long Now, ImmutableArray<ExpiryEn
     }
 
     private static ExpiryEntry ReadEntry(ref ByteReader from) =>
-        new(from.Natural(), from.Raw(from.Count(TableRows.MaxBytes)).ToArray());
+        new(from.Natural(), from.Raw(from.ReadCount(TableRows.MaxBytes)).ToArray());
 
     // Returns the bytes that it has read. A locked item keeps its entry, so a later sweep finds it again.
     private int Visit(TableState state, TableDefinition table, ExpiryDefinition expiry, ExpiryEntry entry)

@@ -36,10 +36,10 @@ public sealed class DocumentPath(ImmutableArray<PathStep> steps)
     /// <summary>Reads a path. Malformed bytes make the reader fail.</summary>
     public static DocumentPath Read(ref ByteReader from)
     {
-        var read = new PathStep[from.Count(TableLimits.MaxDepth)];
+        var read = new PathStep[from.ReadCount(TableLimits.MaxDepth)];
         for (int i = 0; i < read.Length; i++)
         {
-            read[i] = from.Bool() ? new(from.Text()) : new(null, from.Count(int.MaxValue));
+            read[i] = from.Bool() ? new(from.Text()) : new(null, from.ReadCount(int.MaxValue));
         }
 
         return read is [{ Name: not null }, ..] ? new([.. read]) : ValueFormat.Fail(ref from, Of(""));

@@ -45,7 +45,7 @@ internal sealed class TreeBudget
     public ImmutableArray<T> ReadList<T>(ref ByteReader from, NodeReader<T> read)
     {
         ImmutableArray<T>.Builder nodes = ImmutableArray.CreateBuilder<T>();
-        int count = from.Count(ExpressionFormat.MaxNodes);
+        int count = from.ReadCount(ExpressionFormat.MaxNodes);
         while (nodes.Count < count && !from.Failed) { nodes.Add(Read(ref from, read)); }
         return nodes.DrainToImmutable();
     }

@@ -70,11 +70,12 @@ public sealed record ItemWrite(long TableId, WriteAction Action, Item Item)
     /// <summary>Reads a write.</summary>
     public static ItemWrite Read(ref ByteReader from)
     {
-        var write = new ItemWrite(from.Natural(), (WriteAction)from.Count((int)WriteAction.Check), Item.Read(ref from))
+        var write = new ItemWrite(
+            from.Natural(), (WriteAction)from.ReadCount((int)WriteAction.Check), Item.Read(ref from))
         {
             Condition = Condition.ReadOptional(ref from),
             Update = Update.ReadOptional(ref from),
-            Returns = (ReturnValues)from.Count((int)ReturnValues.UpdatedNew),
+            Returns = (ReturnValues)from.ReadCount((int)ReturnValues.UpdatedNew),
             ReturnsOnFailure = from.Bool(),
         };
         from.Require(write.Update is null || write.Action == WriteAction.Update);

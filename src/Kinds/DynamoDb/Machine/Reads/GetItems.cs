@@ -43,7 +43,7 @@ public sealed record GetItems(ImmutableArray<byte[]> Rows, int MaxBytes = GetIte
     }
 
     internal static GetItems Read(ref ByteReader from) =>
-        new(from.List(MaxRows, static (ref one) => one.Bytes().ToArray()), from.Count(MaxBatchBytes));
+        new(from.List(MaxRows, static (ref one) => one.Bytes().ToArray()), from.ReadCount(MaxBatchBytes));
 
     internal override void WriteFields(ByteWriter to)
     {

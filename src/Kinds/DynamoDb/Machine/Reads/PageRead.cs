@@ -79,8 +79,8 @@ public abstract record PageRead(long TableId) : TableRead
     {
         IndexId = from.Natural(),
         StartKey = Item.ReadOptional(ref from),
-        Limit = from.Count(int.MaxValue),
-        MaxBytes = from.Count(TableLimits.MaxPageBytes),
+        Limit = from.ReadCount(int.MaxValue),
+        MaxBytes = from.ReadCount(TableLimits.MaxPageBytes),
         Filter = Condition.ReadOptional(ref from),
         Projection = Projection.ReadOptional(ref from),
         CountsOnly = from.Bool(),

@@ -42,10 +42,10 @@ public sealed record ReadResult(ReplyStatus Status)
         Message = from.Text(),
         Items = from.List(TableLimits.MaxPageBytes, Item.ReadOptional),
         Count = from.Natural(),
-        Scanned = from.Count(int.MaxValue),
+        Scanned = from.ReadCount(int.MaxValue),
         Bytes = from.Natural(),
         LastKey = Item.ReadOptional(ref from),
-        NextSlot = from.Count(SlotRange.Count - 1),
+        NextSlot = from.ReadCount(SlotRange.Count - 1),
         Payload = from.Bytes().ToArray(),
     };
 

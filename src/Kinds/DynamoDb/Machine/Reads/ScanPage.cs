@@ -37,7 +37,8 @@ public sealed record ScanPage(long TableId, int Segment = 0, int TotalSegments =
     internal static PageRead Read(ref ByteReader from)
     {
         var scan = new ScanPage(
-            from.Natural(), from.Count(int.MaxValue), from.Count(int.MaxValue), from.Count(SlotRange.Count - 1));
+            from.Natural(), from.ReadCount(int.MaxValue), from.ReadCount(int.MaxValue),
+            from.ReadCount(SlotRange.Count - 1));
         from.Require(scan.Segment < scan.TotalSegments);
         return scan.WithOptions(ref from);
     }

@@ -5,7 +5,7 @@ namespace Quorate.DynamoDb.Machine.Shards;
 /// <summary>Encodes slots.</summary>
 internal static class SlotFields
 {
-    public static int Slot(this ref ByteReader from) => from.Count(SlotRange.Count - 1);
+    public static int Slot(this ref ByteReader from) => from.ReadCount(SlotRange.Count - 1);
 
     public static SlotRange Slots(this ref ByteReader from) => new(from.Slot(), from.Slot());
 

@@ -32,7 +32,7 @@ internal readonly record struct ChangeHead(StreamMode Mode, long Trimmed, long D
         store.TryGet(Row, out ReadOnlySpan<byte> value) ? Fields.Whole(value, Read) : default;
 
     public static ChangeHead Read(ref ByteReader from) =>
-        new((StreamMode)from.Count((int)StreamMode.Shared), from.Natural(), from.Natural(), from.Natural());
+        new((StreamMode)from.ReadCount((int)StreamMode.Shared), from.Natural(), from.Natural(), from.Natural());
 
     public void Write(ByteWriter to)
     {

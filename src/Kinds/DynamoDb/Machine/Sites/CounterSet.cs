@@ -25,7 +25,7 @@ internal sealed record CounterSet(WriteStamp Generation, ImmutableArray<CounterS
     public static CounterSet Read(ref ByteReader from) => new(
         WriteStamp.Read(ref from),
         from.List(ushort.MaxValue, static (ref one) => new CounterShare(
-            one.Count(TableDefinition.MaxTags), WriteStamp.Read(ref one), one.Natural(), one.VarInt())));
+            one.ReadCount(TableDefinition.MaxTags), WriteStamp.Read(ref one), one.Natural(), one.VarInt())));
 
     public void Write(ByteWriter to)
     {

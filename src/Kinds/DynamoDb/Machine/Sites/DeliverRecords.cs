@@ -111,7 +111,7 @@ internal sealed record DeliverRecords(
 
         // A site that is being cut off may expire an item that its successor expires too.
         byte[] latest = LatestRow(change.StreamId, row);
-        long number = version.IsExpiry && state.Level >= FeatureLevel.SingleExpiries
+        long number = version.IsExpiry && state.Level >= FeatureLevel.DeduplicatedExpiries
             && FindLatest(state.Store, latest) is { Version.IsExpiry: true } earlier
             ? earlier.Number
             : StreamJournal.Append(state, table, record, horizon);

@@ -15,7 +15,7 @@ internal sealed record FeedRequest(SiteHead Receiver, SitePeer Sender, int Limit
         SiteLinks.Of(view).Find(peer) is { } sender ? new(SiteHead.Of(view), sender, limit) : null;
 
     public static FeedRequest Read(ref ByteReader from) =>
-        new(SiteHead.Read(ref from), SitePeer.Read(ref from), from.Count(FeedBatch.MaxChanges));
+        new(SiteHead.Read(ref from), SitePeer.Read(ref from), from.ReadCount(FeedBatch.MaxChanges));
 
     public void Write(ByteWriter to)
     {

@@ -31,7 +31,7 @@ internal sealed record ItemVersion(
             from.Natural(),
             from.List(MaxAncestors, static (ref one) => (new ShardId(one.VarUInt()), one.Natural())),
             CounterSet.Read(ref from),
-            from.Count(ExpiryFlag + KeyspaceSite.MaxCount));
+            from.ReadCount(ExpiryFlag + KeyspaceSite.MaxCount));
         return version.Hops < ExpiryFlag ? version : version with { Hops = version.Hops - ExpiryFlag, IsExpiry = true };
     }
 

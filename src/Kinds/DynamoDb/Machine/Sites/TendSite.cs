@@ -21,7 +21,7 @@ internal sealed record TendSite(ShardId Site, bool IsAdded, SiteRoster Roster) :
         var command = new TendSite(new(from.VarUInt()), from.Bool(), SiteRoster.Read(ref from));
         return from.Remaining == 0
             ? command
-            : command with { Mode = (StreamMode)from.Count((int)StreamMode.Shared), Delivered = from.Natural() };
+            : command with { Mode = (StreamMode)from.ReadCount((int)StreamMode.Shared), Delivered = from.Natural() };
     }
 
     internal override void WriteFields(ByteWriter to)

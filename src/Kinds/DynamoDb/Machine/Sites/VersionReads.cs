@@ -32,7 +32,7 @@ internal sealed record GetVersions(ImmutableArray<byte[]> Rows, int MaxItemBytes
     internal override ReadCode Code => ReadCode.GetVersions;
 
     public static GetVersions Read(ref ByteReader from) =>
-        new(from.List(GetItems.MaxRows, static (ref one) => one.Bytes().ToArray()), from.Count(int.MaxValue));
+        new(from.List(GetItems.MaxRows, static (ref one) => one.Bytes().ToArray()), from.ReadCount(int.MaxValue));
 
     public override ReadResult Run(IStoreReader view, bool respectsLocks = true)
     {
@@ -70,7 +70,8 @@ internal sealed record ListVersions(RowRange Range, int Limit) : TableRead
     internal override ReadCode Code => ReadCode.ListVersions;
 
     public static ListVersions Read(ref ByteReader from) =>
-        new(new(RowKind.Item, from.Natural(), Bound(ref from), Bound(ref from), from.Bool()), from.Count(int.MaxValue));
+        new(new(RowKind.Item, from.Natural(), Bound(ref from), Bound(ref from), from.Bool()),
+            from.ReadCount(int.MaxValue));
 
     public override ReadResult Run(IStoreReader view, bool respectsLocks = true)
     {

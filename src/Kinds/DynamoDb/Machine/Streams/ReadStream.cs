@@ -36,7 +36,7 @@ public sealed record ReadStream(long TableId, long StreamId, long Generation = 0
     }
 
     internal static ReadStream Read(ref ByteReader from) =>
-        new(from.Natural(), from.Natural(), from.Natural(), from.Natural(), from.Count(MaxRecords));
+        new(from.Natural(), from.Natural(), from.Natural(), from.Natural(), from.ReadCount(MaxRecords));
 
     internal override void WriteFields(ByteWriter to)
     {

@@ -49,7 +49,7 @@ public sealed record StreamHead(ImmutableArray<StreamSegment> Segments, long Tri
     {
         from.Require(from.U8() == Format);
         ImmutableArray<StreamSegment> segments = from.List(SlotRange.Count, static (ref ByteReader one) =>
-            new StreamSegment(one.Natural(), one.Count(SlotRange.Count - 1), one.Natural(), one.Natural()));
+            new StreamSegment(one.Natural(), one.ReadCount(SlotRange.Count - 1), one.Natural(), one.Natural()));
         from.Require(!segments.IsEmpty && segments.All(static one => one.Start <= one.Last));
         return new(segments, from.Natural(), from.Natural(long.MaxValue));
     }

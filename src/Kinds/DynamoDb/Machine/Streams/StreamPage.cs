@@ -26,6 +26,6 @@ public sealed record StreamPage(SlotRange Slots, bool IsEnabled, StreamHead Head
     }
 
     private static StreamPage Read(ref ByteReader from) => new(
-        new(from.Count(SlotRange.Count), from.Count(SlotRange.Count)),
+        new(from.ReadCount(SlotRange.Count), from.ReadCount(SlotRange.Count)),
         from.Bool(), StreamHead.Read(ref from), from.List(ReadStream.MaxRecords, StreamRecord.Read));
 }

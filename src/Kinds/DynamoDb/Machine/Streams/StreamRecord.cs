@@ -37,7 +37,7 @@ public sealed record StreamRecord(long Clock, long Wall, StreamEvent Event, Item
     internal static long ClockOf(ReadOnlySpan<byte> value) => (long)new ByteReader(value).VarUInt();
 
     internal static StreamRecord Read(ref ByteReader from) => new(
-        from.Natural(), from.Natural(), (StreamEvent)from.Count((int)StreamEvent.Expire),
+        from.Natural(), from.Natural(), (StreamEvent)from.ReadCount((int)StreamEvent.Expire),
         Item.Read(ref from), Item.ReadOptional(ref from), Item.ReadOptional(ref from));
 
     internal void Write(ByteWriter to)

@@ -51,7 +51,7 @@ public sealed record IndexDefinition(string Name, KeySchema Key, bool IsGlobal)
     internal static IndexDefinition Read(ref ByteReader from) => new(from.Name(), KeySchema.Read(ref from), from.Bool())
     {
         Id = from.Natural(),
-        Projection = (ProjectionType)from.Count((int)ProjectionType.Include),
+        Projection = (ProjectionType)from.ReadCount((int)ProjectionType.Include),
         Included = from.List(MaxIncluded, Fields.Name),
         Throughput = Throughput.ReadFields(ref from),
         IsBackfilling = from.Bool(),

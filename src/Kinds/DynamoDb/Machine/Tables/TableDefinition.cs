@@ -86,7 +86,7 @@ public sealed record TableDefinition(string Name, KeySchema Key)
             Version = from.Natural(),
             Seed = from.U64(),
             Created = from.Natural(TableState.MaxWall),
-            Status = (TableStatus)from.Count((int)TableStatus.Updating),
+            Status = (TableStatus)from.ReadCount((int)TableStatus.Updating),
             Indexes = from.List(MaxIndexes, IndexDefinition.Read),
             Stream = from.Optional(StreamDefinition.Read),
             Expiry = from.Optional(ExpiryDefinition.Read),

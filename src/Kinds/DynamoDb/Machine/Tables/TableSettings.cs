@@ -73,7 +73,7 @@ public sealed record StreamDefinition(StreamViewType ViewType, bool IsEnabled = 
 
     internal static StreamDefinition Read(ref ByteReader from)
     {
-        int type = from.Count((int)StreamViewType.NewAndOldImages | DatedFlag);
+        int type = from.ReadCount((int)StreamViewType.NewAndOldImages | DatedFlag);
         return new((StreamViewType)(type & ~DatedFlag), from.Bool(), from.Natural(), from.Natural(TableState.MaxWall))
         {
             IsDated = (type & DatedFlag) != 0,

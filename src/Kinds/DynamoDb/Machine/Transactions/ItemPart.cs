@@ -27,6 +27,6 @@ public sealed record ItemPart(ImmutableArray<ItemWrite> Writes, int? FirstCondit
     {
         from.Require(from.U8() == Format);
         ImmutableArray<ItemWrite> writes = from.List(TransactItems.MaxWrites, ItemWrite.Read);
-        return new(writes, from.Bool() ? from.Count(writes.Length) : null);
+        return new(writes, from.Bool() ? from.ReadCount(writes.Length) : null);
     }
 }

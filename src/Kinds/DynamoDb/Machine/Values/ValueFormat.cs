@@ -94,7 +94,7 @@ internal static class ValueFormat
     private static ReadOnlySpan<byte> Field(scoped ref ByteReader from)
     {
         int start = from.Offset;
-        int length = from.Count(from.Remaining);
+        int length = from.ReadCount(from.Remaining);
         bool isShortest = from.Offset - start == (int.Log2(length) / 7) + 1;
         return from.Raw(isShortest ? length : -1);
     }

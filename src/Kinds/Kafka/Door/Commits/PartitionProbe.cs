@@ -99,11 +99,11 @@ internal static class PartitionProbe
 
     private static bool TryAddKeys(IReadView view, ref ByteReader question, ByteWriter answer)
     {
-        int count = question.Count(int.MaxValue);
+        int count = question.ReadCount(int.MaxValue);
         (ByteWriter batches, ByteWriter unpacked) = (new(), new());
         for (int sampled = 0; question.Remaining > 0;)
         {
-            (int index, uint number) = (question.Count(int.MaxValue), PartitionSlots.Current(view, question.U32()));
+            (int index, uint number) = (question.ReadCount(int.MaxValue), PartitionSlots.Current(view, question.U32()));
             if (question.Failed || index >= count || !Holds(view, number)) { return false; }
             if (sampled == SampledPartitions) { continue; }
             PartitionExtent extent = StreamQueries.Extent(view, number);

@@ -43,7 +43,7 @@ internal sealed class SessionClient : KafkaClient, IDisposable
     /// <summary>Sets the session timeout of its heartbeats, unless an operator has set one for the group.</summary>
     /// <param name="milliseconds">The timeout, or null for the default.</param>
     public void SetSessionTimeout(int? milliseconds) => _session.ConsumerSessionTimeout =
-        milliseconds is null || Call.Sender.Level >= FeatureLevel.ChosenSessions
+        milliseconds is null || Call.Sender.Level >= FeatureLevel.CustomSessionTimeouts
             ? (_groupHasSessionTimeout ? null : milliseconds)
             : throw new MessageException(400, "not-supported", "The field \"sessionMs\" needs all members upgraded.");
 

@@ -46,7 +46,7 @@ internal static class RegistryReport
         bool hasFailed = outcome == CallOutcome.Unavailable;
         var request = new SlowRequest(door, name, [], took, error ?? "ok", session.Address, user, call.Times);
         SlowRequests slow = keyspace.SlowRequests;
-        if ((hasFailed || took >= RequestTimes.Slow) && slow.TryEnter()) { slow.Recent.Add(request); }
+        if ((hasFailed || took >= RequestTimes.SlowThreshold) && slow.TryEnter()) { slow.Recent.Add(request); }
         if (slow.Traces?.Wants(call.Head.Header("traceparent"), call.Times, out ActivityContext parent) == true)
         {
             slow.Traces.Add(new(

@@ -44,5 +44,5 @@ internal sealed class EpochQuery() : ShardQuery<int>(Code, ReadLevel.Local)
 
     protected override void WriteAnswer(int answer, ByteWriter to) => to.VarUInt((ulong)answer);
 
-    protected override int ReadAnswer(ref ByteReader from) => from.Count(int.MaxValue);
+    protected override int ReadAnswer(ref ByteReader from) => from.ReadCount(int.MaxValue);
 }

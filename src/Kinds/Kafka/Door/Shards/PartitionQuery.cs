@@ -31,7 +31,7 @@ internal sealed class PartitionQuery(
 
     public static PartitionQuery Read(ref ByteReader from)
     {
-        (bool isLinearizable, byte flags, int room) = (from.Bool(), from.U8(), from.Count(int.MaxValue));
+        (bool isLinearizable, byte flags, int room) = (from.Bool(), from.U8(), from.ReadCount(int.MaxValue));
         List<(uint, long, int, long)> reads = [];
         while (from.Remaining > 0) { reads.Add((from.U32(), from.VarInt(), from.VarInt32(), from.VarInt())); }
         return new(isLinearizable, (flags & CommittedFlag) != 0, (flags & HoldsFlag) != 0, room, reads);

@@ -75,10 +75,10 @@ internal sealed record RemotePartition(
             PartitionExtent extent = PartitionExtent.Read(ref field);
             all.Add(new(number, extent, (answer.VarInt(), answer.VarInt()), answer.Bytes().ToArray(), [])
             {
-                Epoch = field.Remaining > 0 ? field.Count(int.MaxValue) : 0,
+                Epoch = field.Remaining > 0 ? field.ReadCount(int.MaxValue) : 0,
                 EpochStarts = EpochStart.ReadAll(ref field),
             });
-            for (int left = answer.Count(answer.Remaining); left > 0; left--)
+            for (int left = answer.ReadCount(answer.Remaining); left > 0; left--)
             {
                 all[^1].Aborted.Add(AbortedTransaction.Read(answer.Bytes()));
             }

@@ -27,7 +27,7 @@ internal static class TopicCopier
             if (view is null) { return false; }
             (sync, changes, read) = (TopicSync.Read(view), TopicLog.Read(view), view.AppliedIndex);
             isStale = sync.IsStale
-                || (givenUp > sharded.LostBeforeSharding && ResyncShards.IsDueAfterRecovery(view, givenUp));
+                || (givenUp > sharded.LostMembersBeforeSharding && ResyncShards.IsDueAfterRecovery(view, givenUp));
             nextSlot = (ShardSlots.Read(view) ?? sharded.InitialSlotsOf(sharded.Shard)).Last + 1;
         }
 

@@ -27,7 +27,7 @@ internal sealed class PartitionEpochs(KafkaKeyspace keyspace, IReadView first)
 
         // The shards of a converted keyspace have inherited the epoch that its clients know.
         if (_ofFirst > 0 && topic is not null && keyspace.Sharded is { IsConverted: true } sharded
-            && keyspace.Node.LostMembers.Count <= sharded.LostBeforeSharding)
+            && keyspace.Node.LostMembers.Count <= sharded.LostMembersBeforeSharding)
         {
             return _ofFirst;
         }

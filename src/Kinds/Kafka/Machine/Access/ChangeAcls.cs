@@ -56,7 +56,7 @@ public static class DeleteAcls
         while (reader.Remaining > 0)
         {
             var acls = new List<Acl>();
-            for (int left = reader.Count(reader.Remaining); left > 0; left--) { acls.Add(Acl.Read(ref reader)); }
+            for (int left = reader.ReadCount(reader.Remaining); left > 0; left--) { acls.Add(Acl.Read(ref reader)); }
             found.Add(acls);
         }
 

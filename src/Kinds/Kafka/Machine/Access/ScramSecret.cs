@@ -35,7 +35,7 @@ public sealed record ScramSecret(ScramMechanism Mechanism, int Iterations, ReadO
         var all = ImmutableArray.CreateBuilder<ScramSecret>();
         while (reader.Remaining > 0)
         {
-            all.Add(new((ScramMechanism)reader.U8(), reader.Count(int.MaxValue), reader.Bytes().ToArray(), reader.Bytes().ToArray(), reader.Bytes().ToArray()));
+            all.Add(new((ScramMechanism)reader.U8(), reader.ReadCount(int.MaxValue), reader.Bytes().ToArray(), reader.Bytes().ToArray(), reader.Bytes().ToArray()));
         }
 
         return reader.Failed ? [] : all.ToImmutable();

@@ -40,9 +40,9 @@ public sealed record Broker(NodeId Node, int Number, ImmutableSortedDictionary<s
     internal static ImmutableSortedDictionary<string, BrokerPlace> ReadPlaces(ref ByteReader reader)
     {
         var places = ImmutableSortedDictionary.CreateBuilder<string, BrokerPlace>(StringComparer.Ordinal);
-        for (int left = reader.Count(reader.Remaining); left > 0; left--)
+        for (int left = reader.ReadCount(reader.Remaining); left > 0; left--)
         {
-            places[reader.Text()] = new(reader.Text(), reader.Count(int.MaxValue));
+            places[reader.Text()] = new(reader.Text(), reader.ReadCount(int.MaxValue));
         }
 
         return places.ToImmutable();

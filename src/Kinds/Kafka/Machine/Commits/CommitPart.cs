@@ -94,7 +94,7 @@ public sealed record CommitPart(StreamCaller Caller, ImmutableArray<CommitStep> 
         while (reader.Remaining > 0)
         {
             var step = new CommitStep(
-                (CommitAction)reader.U8(), reader.Text(), (uint)reader.Count(int.MaxValue), reader.VarInt32());
+                (CommitAction)reader.U8(), reader.Text(), (uint)reader.ReadCount(int.MaxValue), reader.VarInt32());
             if (step.Action is < CommitAction.Expect or > CommitAction.Attempt) { return null; }
             steps.Add(step.Action == CommitAction.Produce
                 ? step with { Record = ReadRecord(ref reader) }
@@ -136,7 +136,7 @@ public sealed record CommitPart(StreamCaller Caller, ImmutableArray<CommitStep> 
     {
         var record = new StreamRecord(ReadNullable(ref reader), ReadNullable(ref reader));
         var headers = new List<(string, ReadOnlyMemory<byte>?)>();
-        for (int left = reader.Count(reader.Remaining); left > 0 && !reader.Failed; left--)
+        for (int left = reader.ReadCount(reader.Remaining); left > 0 && !reader.Failed; left--)
         {
             headers.Add((reader.Text(), ReadNullable(ref reader)));
         }

@@ -54,7 +54,7 @@ internal static class ReplaceBatches
         {
             long last = command.VarInt();
             uint checksum = command.U32();
-            int length = command.Count(int.MaxValue);
+            int length = command.ReadCount(int.MaxValue);
             ReadOnlySpan<byte> batch = command.Bytes();
             isDone = !command.Failed && TryReplace(state, partition!, last, checksum, length, batch);
         }

@@ -54,9 +54,9 @@ public sealed record ConsumerProgress
         var reader = new ByteReader(value);
         return new()
         {
-            Epoch = reader.Count(int.MaxValue),
-            ValidFrom = reader.Count(int.MaxValue),
-            Confirmed = reader.Count(int.MaxValue),
+            Epoch = reader.ReadCount(int.MaxValue),
+            ValidFrom = reader.ReadCount(int.MaxValue),
+            Confirmed = reader.ReadCount(int.MaxValue),
             IsAway = reader.Bool(),
             RespondBy = reader.VarInt(),
             TopicsHash = reader.U64(),

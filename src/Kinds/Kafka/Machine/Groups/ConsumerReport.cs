@@ -27,7 +27,7 @@ public sealed record ConsumerReport(MemberClaim Who)
 
     /// <summary>
     /// The session timeout that a consumer of <c>/v1/messages</c> has chosen, in milliseconds; null for that of the
-    /// group. It needs <see cref="FeatureLevel.ChosenSessions"/>.
+    /// group. It needs <see cref="FeatureLevel.CustomSessionTimeouts"/>.
     /// </summary>
     public int? SessionTimeout { get; init; }
 
@@ -57,7 +57,7 @@ public sealed record ConsumerReport(MemberClaim Who)
         Pattern = reader.Bool() ? reader.Text() : null,
         Names = reader.Bool() ? ConsumerSubscription.ReadNames(ref reader) : null,
         Owned = reader.Bool() ? GroupPartition.ReadList(ref reader) : null,
-        SessionTimeout = reader.Remaining > 0 ? reader.Count(int.MaxValue) : null,
+        SessionTimeout = reader.Remaining > 0 ? reader.ReadCount(int.MaxValue) : null,
     };
 
     /// <summary>Writes it to a command.</summary>

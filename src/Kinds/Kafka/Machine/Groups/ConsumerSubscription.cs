@@ -49,7 +49,7 @@ public sealed record ConsumerSubscription
     public static ImmutableArray<string> ReadNames(ref ByteReader reader)
     {
         var names = new SortedSet<string>(StringComparer.Ordinal);
-        for (int left = reader.Count(MaxTopics); left > 0 && !reader.Failed; left--) { names.Add(reader.Text()); }
+        for (int left = reader.ReadCount(MaxTopics); left > 0 && !reader.Failed; left--) { names.Add(reader.Text()); }
         return [.. names];
     }
 

@@ -24,7 +24,7 @@ public readonly record struct GroupPartition(string Topic, uint TopicId, int Ind
     {
         var partitions = ImmutableArray.CreateBuilder<GroupPartition>();
         (string topic, uint id) = ("", 0);
-        for (int left = reader.Count(reader.Remaining); left > 0 && !reader.Failed; left--)
+        for (int left = reader.ReadCount(reader.Remaining); left > 0 && !reader.Failed; left--)
         {
             if (reader.Bool()) { (topic, id) = (reader.Text(), reader.U32()); }
             partitions.Add(new(topic, id, reader.VarInt32()));

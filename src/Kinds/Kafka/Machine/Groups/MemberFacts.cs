@@ -55,7 +55,7 @@ public sealed record MemberFacts(
         int sessionTimeout = reader.VarInt32();
         int rebalanceTimeout = reader.VarInt32();
         var protocols = ImmutableArray.CreateBuilder<GroupProtocol>();
-        for (int left = reader.Count(reader.Remaining); left > 0; left--) { protocols.Add(new(reader.Text(), reader.Bytes().ToArray())); }
+        for (int left = reader.ReadCount(reader.Remaining); left > 0; left--) { protocols.Add(new(reader.Text(), reader.Bytes().ToArray())); }
         return new(id, instance, clientId, host, sessionTimeout, rebalanceTimeout, protocols.ToImmutable());
     }
 

@@ -68,7 +68,7 @@ public static class ImportBatches
     private static (StreamError Error, long End) Import(ref ByteReader command, StreamState state)
     {
         ReadOnlySpan<byte> name = command.Bytes();
-        (ulong id, int index) = (command.VarUInt(), command.Count(int.MaxValue));
+        (ulong id, int index) = (command.VarUInt(), command.ReadCount(int.MaxValue));
         var range = new ImportRange(command.VarInt(), command.VarInt(), command.VarInt());
         ReadOnlySpan<byte> batches = command.Bytes();
         if (!command.AtEnd) { return (StreamError.InvalidRequest, -1); }

@@ -66,7 +66,7 @@ public static class Produce
             Partition = partition & ~(HasSummary | HasTopicId | DeletesAtQuota),
             DeletesAtQuota = (partition & DeletesAtQuota) != 0,
             Summary = summary,
-            TopicId = (partition & HasTopicId) == 0 ? 0 : (uint)command.Count(int.MaxValue),
+            TopicId = (partition & HasTopicId) == 0 ? 0 : (uint)command.ReadCount(int.MaxValue),
             Bytes = command.Bytes(),
         };
     }

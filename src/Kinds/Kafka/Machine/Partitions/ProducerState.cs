@@ -251,7 +251,7 @@ internal sealed class ProducerState
             FirstOpen = reader.VarInt() is >= 0 and long first ? first : null,
             LastTime = reader.VarInt(),
         };
-        for (int left = reader.Count(MostBatches); left > 0; left--) { producer._batches.Add(new((int)reader.VarUInt(), (int)reader.VarUInt(), (long)reader.VarUInt())); }
+        for (int left = reader.ReadCount(MostBatches); left > 0; left--) { producer._batches.Add(new((int)reader.VarUInt(), (int)reader.VarUInt(), (long)reader.VarUInt())); }
         if (reader.Remaining > 0) { (producer.OpenedTurn, producer.EndedTurn) = (reader.VarInt(), reader.VarInt()); }
         if (reader.Remaining > 0) { producer.Gap = SequenceGap.Read(ref reader); }
         return producer;

@@ -44,7 +44,7 @@ public sealed record RegisterSchema(string Subject, StoredSchema Schema, int Id,
     internal static RegistryReply Apply(ref ByteReader from, StreamState state)
     {
         var command = new RegisterSchema(
-            from.Text(), StoredSchema.Read(ref from), from.Count(int.MaxValue), from.Count(int.MaxValue))
+            from.Text(), StoredSchema.Read(ref from), from.ReadCount(int.MaxValue), from.ReadCount(int.MaxValue))
         {
             CheckedLevel = from.Text(),
             CheckedIds = RegistryReply.ReadNumbers(ref from),

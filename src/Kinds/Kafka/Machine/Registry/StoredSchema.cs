@@ -46,7 +46,7 @@ public sealed record StoredSchema(
     {
         (UInt128 fingerprint, string type, string text) = (Fingerprints.Read(ref from), from.Text(), from.Text());
         var references = new List<StoredReference>();
-        for (int left = from.Count(from.Remaining); left > 0 && !from.Failed; left--)
+        for (int left = from.ReadCount(from.Remaining); left > 0 && !from.Failed; left--)
         {
             references.Add(new(from.Text(), from.Text(), from.VarInt32(), Fingerprints.Read(ref from)));
         }

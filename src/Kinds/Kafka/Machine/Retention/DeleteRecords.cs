@@ -37,7 +37,7 @@ public static class DeleteRecords
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         Topic? topic = state.Topics.Find(state.Store, Encoding.UTF8.GetBytes(command.Text()));
-        int place = command.Count(int.MaxValue);
+        int place = command.ReadCount(int.MaxValue);
         long offset = command.VarInt();
         uint? number = topic is not null && place < topic.Partitions.Length ? topic.Partitions[place] : null;
         bool isElsewhere = number is null ? state.IsPartitionShard : !state.Holds(number.Value) || state.Sync.IsStale;

@@ -18,7 +18,7 @@ internal sealed record ConversionState(int Percent, int Moved, string Topic, Par
     {
         var from = new ByteReader(value);
         var state = new ConversionState(
-            from.Count(100), from.Count(int.MaxValue), from.Text(),
+            from.ReadCount(100), from.ReadCount(int.MaxValue), from.Text(),
             from.Remaining > 0 ? PartitionCopy.Read(ref from) : null);
         return from.AtEnd ? state : null;
     }

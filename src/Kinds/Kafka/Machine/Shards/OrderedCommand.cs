@@ -36,7 +36,7 @@ public static class OrderedCommand
     {
         ByteReader rest = command;
         if (rest.U8() != Number) { return; }
-        int count = rest.Count(rest.Remaining / EntryBytes);
+        int count = rest.ReadCount(rest.Remaining / EntryBytes);
         _ = rest.Raw(count * EntryBytes);
         command = rest;
     }
@@ -45,7 +45,7 @@ public static class OrderedCommand
     internal static bool IsInTurn(ByteReader command, IStandbyShards others)
     {
         if (command.U8() != Number) { return true; }
-        for (int left = command.Count(command.Remaining / EntryBytes); left > 0; left--)
+        for (int left = command.ReadCount(command.Remaining / EntryBytes); left > 0; left--)
         {
             var shard = new ShardId(command.U64());
             var index = new LogIndex(command.U64());

@@ -22,7 +22,7 @@ internal sealed record PartitionCopy(uint Number, long End, int Kind = 0, long N
 
     /// <summary>Reads it.</summary>
     public static PartitionCopy Read(ref ByteReader from) =>
-        new(from.U32(), from.VarInt(), from.Count(StreamRows.PartitionKinds.Length), from.VarInt(), from.VarInt());
+        new(from.U32(), from.VarInt(), from.ReadCount(StreamRows.PartitionKinds.Length), from.VarInt(), from.VarInt());
 
     /// <summary>Writes it.</summary>
     public void Write(ByteWriter to)

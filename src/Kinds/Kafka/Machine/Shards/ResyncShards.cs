@@ -37,7 +37,7 @@ public static class ResyncShards
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         (ulong seen, ulong highest) = (command.VarUInt(), command.VarUInt());
-        int givenUp = command.Count(int.MaxValue);
+        int givenUp = command.ReadCount(int.MaxValue);
         bool isValid = state.IsFirstOfSeveral && command.AtEnd && highest < long.MaxValue;
         if (isValid && seen == state.Sync.Sequence)
         {

@@ -28,7 +28,7 @@ public sealed record TransactionTurn(
             Commits = from.Bool(),
             Time = from.VarInt(),
         };
-        var partitions = new TransactionPartition[from.Count(from.Remaining)];
+        var partitions = new TransactionPartition[from.ReadCount(from.Remaining)];
         for (int i = 0; i < partitions.Length; i++) { partitions[i] = new(from.Text(), from.VarInt32(), from.U32()); }
         return turn with { Partitions = [.. partitions] };
     }

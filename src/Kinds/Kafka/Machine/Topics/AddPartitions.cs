@@ -22,7 +22,7 @@ public static class AddPartitions
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         Topic? topic = state.Topics.Find(state.Store, Encoding.UTF8.GetBytes(command.Text()));
-        int partitions = command.Count(int.MaxValue);
+        int partitions = command.ReadCount(int.MaxValue);
         StreamError error = Objection(topic, partitions, state.Head.Partitions);
         if (error == StreamError.None && state.IsFull) { error = StreamError.StorageError; }
         reply.U16((ushort)error);

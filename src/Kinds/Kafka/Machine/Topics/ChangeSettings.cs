@@ -44,7 +44,7 @@ public static class ChangeSettings
         if (name.Length > 0 && topic is null) { return StreamError.UnknownTopicOrPartition; }
         ImmutableSortedDictionary<string, string> now = topic?.Settings ?? BrokerSettings.Read(state.Store);
         ImmutableSortedDictionary<string, string>.Builder settings = (replacesAll ? now.Clear() : now).ToBuilder();
-        for (int left = command.Count(command.Remaining); left > 0; left--)
+        for (int left = command.ReadCount(command.Remaining); left > 0; left--)
         {
             Change(settings, new(command.Text(), (SettingOperation)command.U8(), command.Text()), topic);
         }

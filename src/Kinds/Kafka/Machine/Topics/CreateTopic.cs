@@ -34,7 +34,7 @@ public static class CreateTopic
     private static StreamError Do(ref ByteReader command, StreamState state)
     {
         string name = command.Text();
-        int partitions = command.Count(int.MaxValue);
+        int partitions = command.ReadCount(int.MaxValue);
         ImmutableSortedDictionary<string, string> settings = Topic.ReadSettings(ref command);
         if (!command.AtEnd) { return StreamError.InvalidRequest; }
         if (partitions == 0) { partitions = DefaultPartitions(state.Store); }

@@ -61,7 +61,7 @@ public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSo
     {
         uint id = (uint)Math.Min(reader.VarUInt(), uint.MaxValue);
         ImmutableSortedDictionary<string, string> settings = ReadSettings(ref reader);
-        var partitions = ImmutableArray.CreateBuilder<uint>(reader.Count(reader.Remaining));
+        var partitions = ImmutableArray.CreateBuilder<uint>(reader.ReadCount(reader.Remaining));
         for (int left = partitions.Capacity; left > 0; left--)
         {
             partitions.Add((uint)Math.Min(reader.VarUInt(), uint.MaxValue));
@@ -92,7 +92,7 @@ public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSo
         ImmutableSortedDictionary<string, string> settings = ReadSettings(ref reader);
         if (!settings.ContainsKey("cleanup.policy"))
         {
-            for (int left = reader.Count(reader.Remaining); left > 0; left--) { reader.VarUInt(); }
+            for (int left = reader.ReadCount(reader.Remaining); left > 0; left--) { reader.VarUInt(); }
             if (reader.Remaining > 0) { settings = ReadSettings(ref reader); }
         }
 
@@ -103,7 +103,11 @@ public sealed record Topic(uint Id, ImmutableArray<uint> Partitions, ImmutableSo
     internal static ImmutableSortedDictionary<string, string> ReadSettings(ref ByteReader reader)
     {
         var settings = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
-        for (int left = reader.Count(reader.Remaining); left > 0; left--) { settings[reader.Text()] = reader.Text(); }
+        for (int left = reader.ReadCount(reader.Remaining); left > 0; left--)
+        {
+            settings[reader.Text()] = reader.Text();
+        }
+
         return settings.ToImmutable();
     }
 

@@ -34,7 +34,7 @@ public static class EnlistPartitions
     {
         string id = command.Text();
         (long producer, short epoch) = (command.VarInt(), command.VarInt16());
-        var wanted = new (string Topic, int Place)[command.Count(command.Remaining)];
+        var wanted = new (string Topic, int Place)[command.ReadCount(command.Remaining)];
         for (int i = 0; i < wanted.Length; i++) { wanted[i] = (command.Text(), command.VarInt32()); }
         Transaction? transaction = TransactionBook.Find(state.Store, id);
         StreamError error = command.AtEnd ? TransactionBook.JudgeBegin(transaction, producer, epoch) : StreamError.InvalidRequest;

@@ -34,7 +34,7 @@ public static class TakeTransactionalId
     internal static void Apply(ref ByteReader command, StreamState state, ByteWriter reply)
     {
         string id = command.Text();
-        int patience = command.Count(MostPatience);
+        int patience = command.ReadCount(MostPatience);
         (long Producer, short Epoch) asker = (command.VarInt(), command.VarInt16());
         StreamError error = command.AtEnd && id.Length is > 0 and <= TransactionBook.MostIdCharacters ? patience > 0 ? StreamError.None : StreamError.InvalidTransactionTimeout : StreamError.InvalidRequest;
         Transaction? taken = error == StreamError.None ? Take(state, id, patience, asker) : null;

@@ -73,9 +73,9 @@ public sealed record Transaction
             SeenAt = reader.VarInt(),
             LookAt = reader.VarInt(),
         };
-        var partitions = ImmutableArray.CreateBuilder<TransactionPartition>(reader.Count(reader.Remaining));
+        var partitions = ImmutableArray.CreateBuilder<TransactionPartition>(reader.ReadCount(reader.Remaining));
         for (int left = partitions.Capacity; left > 0; left--) { partitions.Add(new(reader.Text(), (int)reader.VarUInt(), (uint)reader.VarUInt())); }
-        var groups = ImmutableArray.CreateBuilder<string>(reader.Count(reader.Remaining));
+        var groups = ImmutableArray.CreateBuilder<string>(reader.ReadCount(reader.Remaining));
         for (int left = groups.Capacity; left > 0; left--) { groups.Add(reader.Text()); }
         return transaction with
         {

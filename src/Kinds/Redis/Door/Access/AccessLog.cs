@@ -142,7 +142,7 @@ internal sealed class AccessLog(MemberClock clock)
         {
             string user = reader.Text();
             var denial = new AccessDenial((AccessReason)reader.U8(), reader.Text(), 0, (CommandContext)reader.U8());
-            lines.Add(new(user, denial, now - reader.VarInt(), reader.Count(int.MaxValue), reader.Text()));
+            lines.Add(new(user, denial, now - reader.VarInt(), reader.ReadCount(int.MaxValue), reader.Text()));
         }
 
         return lines;

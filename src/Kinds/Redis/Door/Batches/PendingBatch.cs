@@ -82,7 +82,7 @@ internal sealed class PendingBatch(RedisSession session)
     /// <summary>True for a cluster client of a sharded keyspace. Scattering would take a transaction apart.</summary>
     public bool IsScattered => session.IsCluster && _keyspace.Sharded is not null;
 
-    private bool CanDecline => _keyspace.Node.Level >= FeatureLevel.DecliningBatches && !IsScattered;
+    private bool CanDecline => _keyspace.Node.Level >= FeatureLevel.PartialPipelines && !IsScattered;
 
     private SpareBuffers Spare => session.Output.Client.Memory.Buffers;
 

@@ -73,7 +73,7 @@ internal sealed class ClusterFigures
     private void Add(ReadOnlySpan<byte> part)
     {
         var reader = new ByteReader(part);
-        for (int left = reader.Count(reader.Remaining); left > 0; left--)
+        for (int left = reader.ReadCount(reader.Remaining); left > 0; left--)
         {
             string name = reader.Text();
             _sums[name] = this[name] + reader.VarInt();

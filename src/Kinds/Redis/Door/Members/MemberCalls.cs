@@ -20,7 +20,7 @@ internal sealed class MemberCalls(RedisKeyspace keyspace, INodeClient node)
     private readonly ConcurrentDictionary<NodeId, bool> _silent = new();
 
     /// <summary>False as long as a member runs a release in which each member answers for itself.</summary>
-    public bool AreOneRedis => node.Level >= FeatureLevel.OneRedis;
+    public bool AreOneRedis => node.Level >= FeatureLevel.ClusterWideRedisClients;
 
     /// <summary>Runs a client's command at this member and, at a standalone port, at all others.</summary>
     /// <returns>What <see cref="MemberParts"/> wrote at each member, starting with this one.</returns>

@@ -160,7 +160,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
             else if (kind == Item.Invalidation)
             {
                 long clientId = reader.VarInt();
-                int count = reader.Count(int.MaxValue) - 1;
+                int count = reader.ReadCount(int.MaxValue) - 1;
                 List<string>? keys = count < 0 ? null : [];
                 for (; count > 0 && !reader.Failed; count--) { keys!.Add(Encoding.Latin1.GetString(reader.Bytes())); }
                 if (keyspace.Tracking.Find(clientId) is { } client) { client.Tracking.TakeRedirected(keys); }

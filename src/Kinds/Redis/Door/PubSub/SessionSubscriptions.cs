@@ -172,7 +172,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
         var position = new MessagePosition(new(reader.VarUInt()), reader.VarUInt(), reader.VarUInt());
         while (reader.Remaining > 0 && !reader.Failed)
         {
-            int kind = reader.Count(_subscriptions.Length - 1);
+            int kind = reader.ReadCount(_subscriptions.Length - 1);
             string name = Encoding.Latin1.GetString(reader.Bytes());
             if (!_keyspace.Memory.TryRegister(_keyspace.Name, CostOf(1, name.Length))) { return null; }
             _subscriptions[kind].Add(name);

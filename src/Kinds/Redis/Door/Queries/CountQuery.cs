@@ -14,7 +14,7 @@ internal sealed class CountQuery(RedisKeyspace keyspace, int? lastSlot)
 {
     /// <summary>Decodes a request.</summary>
     public static CountQuery Decode(RedisKeyspace keyspace, ReadOnlySpan<byte> body) =>
-        new(keyspace, body.IsEmpty ? null : new ByteReader(body).Count(SlotRange.Count));
+        new(keyspace, body.IsEmpty ? null : new ByteReader(body).ReadCount(SlotRange.Count));
 
     /// <inheritdoc/>
     public override async ValueTask<QueryResult<ReadOnlyMemory<byte>>> RunAsync(QuerySource source)

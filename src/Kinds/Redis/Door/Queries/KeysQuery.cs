@@ -22,7 +22,7 @@ internal sealed class KeysQuery(RedisKeyspace keyspace, QueryCode code, int data
         var from = new ByteReader(body.Span);
         (int database, var words) = (from.U8(), new Arguments());
         if (!words.TryRead(body, ref from)) { return null; }
-        return new(keyspace, code, database, words, from.Remaining > 0 ? from.Count(SlotRange.Count) : null);
+        return new(keyspace, code, database, words, from.Remaining > 0 ? from.ReadCount(SlotRange.Count) : null);
     }
 
     /// <inheritdoc/>

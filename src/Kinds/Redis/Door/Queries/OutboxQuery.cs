@@ -60,5 +60,5 @@ internal sealed class OutboxQuery(RedisKeyspace keyspace, (ulong Epoch, ulong Nu
     }
 
     protected override OutboxPage ReadAnswer(ref ByteReader from) =>
-        new(OutboxHead.Decode(from.Bytes()), from.VarUInt(), from.Bytes().ToArray(), from.Count(KeySlot.Count));
+        new(OutboxHead.Decode(from.Bytes()), from.VarUInt(), from.Bytes().ToArray(), from.ReadCount(KeySlot.Count));
 }

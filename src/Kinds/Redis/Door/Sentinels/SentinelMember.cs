@@ -41,7 +41,7 @@ internal sealed record SentinelMember(NodeId Node, ClusterNode? Data, ClusterNod
 
     private static ClusterNode? Read(NodeId node, ref ByteReader reader)
     {
-        var address = new ClusterNode(ClusterNode.IdOf(node), reader.Text(), reader.Count(ushort.MaxValue));
+        var address = new ClusterNode(ClusterNode.IdOf(node), reader.Text(), reader.ReadCount(ushort.MaxValue));
         return reader.Failed || address.Port == 0 ? null : address;
     }
 }

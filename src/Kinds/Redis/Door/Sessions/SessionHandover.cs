@@ -142,7 +142,7 @@ internal sealed class SessionHandover(RedisSession session)
         session.ReadsHere = reader.Bool();
         session.NeedsLinearizableRead = true;
         session.IsMute = reader.Bool();
-        session.Skipped = reader.Count(int.MaxValue);
+        session.Skipped = reader.ReadCount(int.MaxValue);
         (session.Name, session.LibraryName, session.LibraryVersion) = (reader.Text(), reader.Text(), reader.Text());
         string user = reader.Text();
         ulong made = reader.VarUInt();

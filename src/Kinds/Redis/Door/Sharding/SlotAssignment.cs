@@ -43,9 +43,9 @@ internal sealed record SlotAssignment(
         var reader = new ByteReader(bytes);
         ulong division = reader.VarUInt();
         var ranges = ImmutableArray.CreateBuilder<(SlotRange, NodeId)>();
-        for (int left = reader.Count(SlotRange.Count), first = 0; left > 0; left--)
+        for (int left = reader.ReadCount(SlotRange.Count), first = 0; left > 0; left--)
         {
-            int last = reader.Count(SlotRange.Count);
+            int last = reader.ReadCount(SlotRange.Count);
             ranges.Add((new(first, last), new(reader.U64())));
             first = last + 1;
         }

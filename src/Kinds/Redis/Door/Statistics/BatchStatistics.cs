@@ -102,7 +102,7 @@ internal static class BatchStatistics
     private static void NoteRequest(RedisSession session, long begun, TimeSpan took, TimeSpan blocked)
     {
         SlowRequests slow = session.Keyspace.SlowRequests;
-        if ((took >= RequestTimes.Slow || session.Replies.Refusal is not null) && slow.TryEnter())
+        if ((took >= RequestTimes.SlowThreshold || session.Replies.Refusal is not null) && slow.TryEnter())
         {
             slow.Recent.Add(Describe(session, took) with { Waits = new(default, blocked) });
         }

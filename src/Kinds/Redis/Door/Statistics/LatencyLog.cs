@@ -89,7 +89,8 @@ internal sealed class LatencyLog(TimeProvider clock)
         var samples = new List<Sample>();
         for (var reader = new ByteReader(part.Span); reader.Remaining > 0;)
         {
-            samples.Add(new(reader.Text(), reader.VarInt(), reader.Count(int.MaxValue), reader.Count(int.MaxValue)));
+            samples.Add(
+                new(reader.Text(), reader.VarInt(), reader.ReadCount(int.MaxValue), reader.ReadCount(int.MaxValue)));
         }
 
         return samples;

@@ -106,7 +106,7 @@ internal sealed class SlowLog
                 reply.Integer(line.UnixSeconds);
                 reply.Integer(line.Microseconds);
                 var words = new ByteReader(line.Words.Written);
-                reply.Array(words.Count(MostWords));
+                reply.Array(words.ReadCount(MostWords));
                 while (words.Remaining > 0) { reply.Bulk(words.Bytes()); }
                 reply.Bulk(line.Address);
                 reply.Bulk(line.Name);
@@ -120,7 +120,7 @@ internal sealed class SlowLog
         for (var reader = new ByteReader(part.Span); reader.Remaining > 0;)
         {
             lines.Add(new(reader.VarInt(), reader.VarInt(), reader.VarInt(), new(), reader.Text(), reader.Text()));
-            (ByteWriter words, int left) = (lines[^1].Words, reader.Count(MostWords));
+            (ByteWriter words, int left) = (lines[^1].Words, reader.ReadCount(MostWords));
             for (words.VarUInt((ulong)left); left > 0; left--) { words.Bytes(reader.Bytes()); }
         }
 

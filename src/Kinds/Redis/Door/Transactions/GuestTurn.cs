@@ -64,7 +64,7 @@ internal sealed class GuestTurn(RedisKeyspace keyspace, ShardId first)
         var reader = new ByteReader(request.Span);
         (_sender, _ticket) = (new(reader.U64()), reader.U64());
         RecentScripts scripts = keyspace.RecentScripts;
-        for (int left = reader.Count(reader.Remaining); left > 0; left--) { scripts.Add(reader.Bytes()); }
+        for (int left = reader.ReadCount(reader.Remaining); left > 0; left--) { scripts.Add(reader.Bytes()); }
         while (reader.Remaining > 0 && !reader.Failed)
         {
             long own = 0;

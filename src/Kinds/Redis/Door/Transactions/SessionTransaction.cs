@@ -147,7 +147,7 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
     /// <summary>Reads what <see cref="WriteWatched"/> has written.</summary>
     public void ReadWatched(ref ByteReader reader)
     {
-        for (int left = reader.Count(MaxWatched); left > 0; left--)
+        for (int left = reader.ReadCount(MaxWatched); left > 0; left--)
         {
             Add(reader.U8(), reader.Bytes().ToArray(), new(reader.VarUInt()));
         }

@@ -118,7 +118,11 @@ public static class CommandTable
         if (!spec.Takes(words.Count)) { return WrongCountInScript; }
         if (level < FeatureLevel.Redis8Replies && LegacyObjection(spec, words) is { } objection) { return objection; }
         if ((spec.Flags & CommandFlags.NoScript) != 0) { return NotInScript; }
-        if (level < FeatureLevel.OneRedis && spec is { Group: "pubsub", IsSubcommand: true }) { return NotInScript; }
+        if (level < FeatureLevel.ClusterWideRedisClients && spec is { Group: "pubsub", IsSubcommand: true })
+        {
+            return NotInScript;
+        }
+
         if (!spec.IsOfMachine && level < FeatureLevel.ScriptCommands) { return NotInScript; }
         if (!spec.IsOfMachine && spec.ScriptHandler is null)
         {

@@ -25,7 +25,8 @@ internal sealed record ConversionState(
 
     /// <summary>Reads what <see cref="Write"/> has written.</summary>
     public static ConversionState Read(ref ByteReader from) =>
-        new(from.U32(), from.VarUInt(), from.Count(100), from.Bool(), from.VarUInt(), from.VarUInt(), from.VarInt());
+        new(from.U32(), from.VarUInt(), from.ReadCount(100), from.Bool(), from.VarUInt(), from.VarUInt(),
+            from.VarInt());
 
     /// <summary>True if a key's record belongs in its own slot, and no longer in slot 0.</summary>
     public bool HasMoved(uint database, ulong hash) => database < Database || (database == Database && hash < Hash);

@@ -43,11 +43,11 @@ public static class DraftJobCodec
         ReadOnlyMemory<byte> bytes, ref ByteReader reader, Func<Arguments, AccessUser, Arguments?> expand,
         Func<long, bool> tryHold, RedisBudgets budgets)
     {
-        (int database, int protocol) = (reader.Count(StateHead.Databases - 1), reader.U8());
+        (int database, int protocol) = (reader.ReadCount(StateHead.Databases - 1), reader.U8());
         (bool isTransaction, string name, string rights) = (reader.Bool(), ReadText(ref reader), ReadText(ref reader));
         AccessUser user = rights.Length == 0 ? AccessUser.Open : AccessUser.Read(name, made: 0, version: 0, rights);
         var commands = new List<Arguments>();
-        for (int left = reader.Count(reader.Remaining); left > 0; left--)
+        for (int left = reader.ReadCount(reader.Remaining); left > 0; left--)
         {
             (bool isExpanded, var words) = (reader.Bool(), new Arguments());
             if (!words.TryRead(bytes, ref reader) || CommandTable.Resolve(words)?.Takes(words.Count) != true
@@ -98,7 +98,7 @@ public static class DraftJobCodec
         (job.DatabaseAfter, job.Slot, job.HasScriptRead) = (reader.U8(), (int)reader.VarInt(), reader.Bool());
         job.MayHaveTakenJob = reader.Bool();
         job.Looks = ((int)reader.VarInt(), (int)reader.VarInt());
-        for (int left = reader.Count(reader.Remaining); left > 0; left--)
+        for (int left = reader.ReadCount(reader.Remaining); left > 0; left--)
         {
             job.Denials.Add(new(
                 (AccessReason)reader.U8(), ReadText(ref reader), (int)reader.VarInt(), (CommandContext)reader.U8()));

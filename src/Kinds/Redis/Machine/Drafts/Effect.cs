@@ -79,7 +79,7 @@ internal sealed class Effect(EffectKind kind)
         {
             Database = reader.U8(),
             Number = reader.VarUInt(),
-            KeyNumber = reader.Count(keys.Count),
+            KeyNumber = reader.ReadCount(keys.Count),
         };
         effect.Key = effect.KeyNumber == 0 ? Slice(bytes, ref reader) : keys[effect.KeyNumber - 1].Name;
         effect.Value = Slice(bytes, ref reader);

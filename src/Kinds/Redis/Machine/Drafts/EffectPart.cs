@@ -125,19 +125,20 @@ internal sealed class EffectPart(int lastSlot)
     {
         var reader = new ByteReader(bytes.Span);
         (byte format, var needs) = (reader.U8(), (PartNeeds)reader.U8());
-        var part = new EffectPart(reader.Count(SlotRange.Count)) { Needs = needs };
-        for (int left = reader.Count(reader.Remaining); left > 0 && !reader.Failed; left--)
+        var part = new EffectPart(reader.ReadCount(SlotRange.Count)) { Needs = needs };
+        for (int left = reader.ReadCount(reader.Remaining); left > 0 && !reader.Failed; left--)
         {
-            part.Keys.Add(new(reader.Count(StateHead.Databases - 1), Effect.Slice(bytes, ref reader), reader.VarUInt())
+            part.Keys.Add(new(
+                reader.ReadCount(StateHead.Databases - 1), Effect.Slice(bytes, ref reader), reader.VarUInt())
             {
                 IsWritten = reader.Bool(),
                 WasDue = reader.Bool(),
             });
         }
 
-        for (int left = reader.Count(reader.Remaining); left > 0 && !reader.Failed; left--)
+        for (int left = reader.ReadCount(reader.Remaining); left > 0 && !reader.Failed; left--)
         {
-            int database = reader.Count(StateHead.Databases - 1);
+            int database = reader.ReadCount(StateHead.Databases - 1);
             part.Watched.Add(new(database, Effect.Slice(bytes, ref reader), reader.VarUInt()));
         }
 

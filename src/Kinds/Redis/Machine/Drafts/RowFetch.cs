@@ -66,7 +66,7 @@ public sealed class RowFetch
     {
         var reader = new ByteReader(question);
         (int lastSlot, int full, int page) =
-            (reader.Count(SlotRange.Count), reader.Count(MaxAnswerBytes), reader.Count(MaxAnswerBytes));
+            (reader.ReadCount(SlotRange.Count), reader.ReadCount(MaxAnswerBytes), reader.ReadCount(MaxAnswerBytes));
         SourceStatus status = ShardSource.ReadHead(_view, lastSlot, out StateHead head, out ReadOnlySpan<byte> record);
         if (status != SourceStatus.Done) { return status; }
         _answer.U8((byte)status);
@@ -79,7 +79,7 @@ public sealed class RowFetch
             switch ((Wish)reader.U8())
             {
                 case Wish.Key:
-                    uint database = head[reader.Count(StateHead.Databases - 1)].Number;
+                    uint database = head[reader.ReadCount(StateHead.Databases - 1)].Number;
                     ReadOnlySpan<byte> key = reader.Bytes();
                     StoreRows.Key(row, KeySlot.Of(key), database, StoreRows.HashOf(key, head.Secret), key);
                     AddRecord(row.Written);
@@ -89,7 +89,7 @@ public sealed class RowFetch
                     break;
                 case Wish.Unchanged:
                     data.Begin();
-                    Entry entry = data.Find(reader.Count(StateHead.Databases - 1), reader.Bytes().ToArray());
+                    Entry entry = data.Find(reader.ReadCount(StateHead.Databases - 1), reader.Bytes().ToArray());
                     if (PartKey.StampOf(entry) != reader.VarUInt()) { return SourceStatus.Changed; }
                     break;
                 case var wish:

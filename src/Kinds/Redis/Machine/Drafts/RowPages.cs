@@ -34,7 +34,7 @@ internal sealed class RowPages
         while (reader.Remaining > 0 && !reader.Failed)
         {
             (byte[] lower, byte[] upper) = (reader.Bytes().ToArray(), reader.Bytes().ToArray());
-            int[] offsets = new int[reader.Count(reader.Remaining)];
+            int[] offsets = new int[reader.ReadCount(reader.Remaining)];
             int begin = reader.Offset;
             for (int i = 0; i < offsets.Length; i++)
             {

@@ -52,7 +52,7 @@ public sealed class StagedCopy
     {
         var reader = new ByteReader(question);
         ulong rows = reader.VarUInt();
-        (long left, int maxRowBytes) = (reader.Count(int.MaxValue), reader.Count(int.MaxValue));
+        (long left, int maxRowBytes) = (reader.ReadCount(int.MaxValue), reader.ReadCount(int.MaxValue));
         bool hasSlot = !reader.Failed && StateHead.Read(view)?.Slots.Contains(StateHead.SlotOfRows(rows)) == true;
         var page = new ByteWriter();
         page.U8((byte)(hasSlot ? SourceStatus.Done : SourceStatus.Moved));

@@ -46,7 +46,7 @@ internal static class StagedRows
     public static void Apply(ReadOnlySpan<byte> command, Dataset data, ByteWriter reply)
     {
         var reader = new ByteReader(command[1..]);
-        int milliseconds = reader.Count(int.MaxValue);
+        int milliseconds = reader.ReadCount(int.MaxValue);
         ReadOnlySpan<byte> key = reader.Bytes();
         (ulong token, ulong rows, ulong number) = (reader.U64(), reader.VarUInt(), reader.VarUInt());
         int slot = KeySlot.Of(key);

@@ -29,7 +29,7 @@ public sealed record OutboxHead(ulong Epoch, ulong Trimmed, ulong Last, ulong Ve
         var from = new ByteReader(bytes);
         return new(
             from.VarUInt(), from.VarUInt(), from.VarUInt(), from.VarUInt(),
-            new((EventKind)from.Count(int.MaxValue), from.Bool(), from.Bool()));
+            new((EventKind)from.ReadCount(int.MaxValue), from.Bool(), from.Bool()));
     }
 
     /// <summary>Returns the last message that is delivered, given the first shard's cursor.</summary>

@@ -72,7 +72,7 @@ public sealed class ChangeJournal
         if (!store.TryGet(HeadRow, out ReadOnlySpan<byte> value)) { return null; }
         var reader = new ByteReader(value);
         var journal = new ChangeJournal { _from = reader.VarUInt(), _last = reader.VarUInt(), _count = (uint)reader.VarUInt(), _time = (long)reader.VarUInt() };
-        for (int left = reader.Count(reader.Remaining); left > 0; left--) { journal._marks.Add(((long)reader.VarUInt(), reader.VarUInt())); }
+        for (int left = reader.ReadCount(reader.Remaining); left > 0; left--) { journal._marks.Add(((long)reader.VarUInt(), reader.VarUInt())); }
         if (reader.Remaining > 0) { journal._shift = reader.VarUInt(); }
         Invariant.Holds(reader.AtEnd, $"the journal's head has {value.Length} bytes");
         return journal;

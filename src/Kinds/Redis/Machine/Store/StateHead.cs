@@ -132,21 +132,25 @@ internal sealed class StateHead
         int format = first & ~(LocksBit | OutcomesBit | OriginBit | ConversionBit);
         Invariant.Holds(format is >= Format and <= CountingFormat && reader.Remaining > 16, $"the state's record has format {format}; this build knows {Format} to {CountingFormat}");
         var head = new StateHead(BinaryPrimitives.ReadUInt128LittleEndian(reader.Raw(16))) { NextRows = reader.VarUInt(), NextDatabase = (uint)reader.VarUInt() };
-        int count = reader.Count(Databases);
+        int count = reader.ReadCount(Databases);
         for (int i = 0; i < count; i++)
         {
             head[i] = new Database { Number = (uint)reader.VarUInt(), Keys = (long)reader.VarUInt(), Expiring = (long)reader.VarUInt() };
         }
 
-        for (int left = reader.Count(int.MaxValue); left > 0 && !reader.Failed; left--) { head.Emptied.Add((uint)reader.VarUInt()); }
+        for (int left = reader.ReadCount(int.MaxValue); left > 0 && !reader.Failed; left--) { head.Emptied.Add((uint)reader.VarUInt()); }
         head.UsersVersion = reader.VarUInt();
         if ((first & OriginBit) != 0) { head.Origin = reader.VarInt(); }
         if ((first & ConversionBit) != 0) { head.Conversion = ConversionState.Read(ref reader); }
         (head.HasLocks, head.HasOutcomes) = ((first & LocksBit) != 0, (first & OutcomesBit) != 0);
-        if (format != Format) { head = new(head, new(reader.Count(SlotRange.Count), reader.Count(SlotRange.Count))); }
+        if (format != Format)
+        {
+            head = new(head, new(reader.ReadCount(SlotRange.Count), reader.ReadCount(SlotRange.Count)));
+        }
+
         if (format == CountingFormat)
         {
-            (head.SplitAt, head.CountedTo) = (reader.Count(SlotRange.Count), reader.Bytes().ToArray());
+            (head.SplitAt, head.CountedTo) = (reader.ReadCount(SlotRange.Count), reader.Bytes().ToArray());
             for (int i = 0; i < count; i++) { (head[i].KeysAbove, head[i].ExpiringAbove) = ((long)reader.VarUInt(), (long)reader.VarUInt()); }
         }
 

@@ -175,7 +175,7 @@ internal sealed class StreamLog
         reply.Array(2);
         id.Reply(reply);
         var reader = new ByteReader(value);
-        int words = reader.Count(reader.Remaining);
+        int words = reader.ReadCount(reader.Remaining);
         reply.Array(words);
         while (words-- > 0) { reply.Bulk(reader.Bytes()); }
     }
@@ -258,7 +258,7 @@ internal sealed class StreamLog
         {
             to.Clear();
             var reader = new ByteReader(_cursor.Value);
-            for (int words = reader.Count(reader.Remaining); words > 0; words--) { to.Add(reader.Bytes()); }
+            for (int words = reader.ReadCount(reader.Remaining); words > 0; words--) { to.Add(reader.Bytes()); }
         }
 
         /// <summary>Answers the entry: its id, and its fields and values.</summary>

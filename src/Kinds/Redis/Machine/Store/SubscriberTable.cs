@@ -136,7 +136,7 @@ public sealed class SubscriberTable : ISubscriptions
     {
         var reader = new ByteReader(command[1..]);
         (ulong node, ulong sequence, bool replaces) = (reader.U64(), reader.U64(), reader.Bool());
-        long expiry = clock + reader.Count(MaxLeaseMilliseconds);
+        long expiry = clock + reader.ReadCount(MaxLeaseMilliseconds);
         if (!AreChanges(reader)) { return false; }
         Member? member = _members.Find(known => known.Node == node);
         if (member?.Sequence != sequence) // Otherwise the member is retrying a command that was applied.
@@ -170,7 +170,7 @@ public sealed class SubscriberTable : ISubscriptions
         {
             if (reader.U8() >= Kinds) { return false; }
             reader.Bytes();
-            reader.Count(int.MaxValue);
+            reader.ReadCount(int.MaxValue);
         }
 
         return reader.AtEnd;

@@ -57,8 +57,8 @@ public static class KeyExport
     public static ReadOnlyMemory<byte> Answer(ReadOnlySpan<byte> question, IReadView view, long clock, long unixTime)
     {
         var reader = new ByteReader(question);
-        var shard = new StructureReader(view, clock, unixTime, seed: 0, lastSlot: reader.Count(SlotRange.Count));
-        long budget = reader.Count(KeyCopy.MaxReadBytes);
+        var shard = new StructureReader(view, clock, unixTime, seed: 0, lastSlot: reader.ReadCount(SlotRange.Count));
+        long budget = reader.ReadCount(KeyCopy.MaxReadBytes);
         (Dataset data, long left, var keys) = (shard.Data, budget, new ByteWriter());
         if (shard.IsElsewhere) { return Refusal(ExportStatus.Moved); }
         while (reader.Remaining > 0 && !reader.Failed)
@@ -92,7 +92,7 @@ public static class KeyExport
         var reader = new ByteReader(answer);
         var status = (ExportStatus)reader.U8();
         if (status != ExportStatus.Done) { return status; }
-        budget -= reader.Count(KeyCopy.MaxReadBytes);
+        budget -= reader.ReadCount(KeyCopy.MaxReadBytes);
         foreach ((int database, byte[] key) in keys)
         {
             found.Add(new(new(database, key, reader.U64()), KeyCopy.Read(ref reader)));

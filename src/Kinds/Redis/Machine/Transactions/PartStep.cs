@@ -49,9 +49,9 @@ public abstract record PartStep(int Database)
     private static ImmutableArray<(EventKind Kind, byte[] Name)> ReadEvents(ref ByteReader reader)
     {
         var events = new List<(EventKind, byte[])>();
-        for (int left = reader.Count(reader.Remaining); left > 0 && !reader.Failed; left--)
+        for (int left = reader.ReadCount(reader.Remaining); left > 0 && !reader.Failed; left--)
         {
-            events.Add(((EventKind)reader.Count(int.MaxValue), reader.Bytes().ToArray()));
+            events.Add(((EventKind)reader.ReadCount(int.MaxValue), reader.Bytes().ToArray()));
         }
 
         return [.. events];

@@ -112,7 +112,7 @@ public sealed class RedisPart(int lastSlot)
         var reader = new ByteReader(bytes.Span);
         byte format = reader.U8();
         if (format is not (Format or StrictFormat)) { return null; }
-        var part = new RedisPart(reader.Count(SlotRange.Count))
+        var part = new RedisPart(reader.ReadCount(SlotRange.Count))
         {
             IsStrict = format == StrictFormat,
             Protocol = reader.Bool() ? 3 : 2,
@@ -137,7 +137,7 @@ public sealed class RedisPart(int lastSlot)
     {
         var reader = new ByteReader(results);
         var receivers = new List<long>();
-        for (int left = reader.Count(reader.Remaining); left > 0; left--) { receivers.Add((long)reader.VarUInt()); }
+        for (int left = reader.ReadCount(reader.Remaining); left > 0; left--) { receivers.Add((long)reader.VarUInt()); }
         length = reader.Offset;
         return receivers;
     }

@@ -49,7 +49,7 @@ internal sealed class PeerTransport(INodeClient node) : IChunkTransport
 
         // The first asynchronous receive has made the socket non-blocking.
         public int SendFileNow(ReadOnlySpan<byte> frame, IFile file, long offset, int count) =>
-            FileSender.SendNow(call.Socket, frame, file, offset, count);
+            FileSender.SendWithoutWaiting(call.Socket, frame, file, offset, count);
 
         public async ValueTask SendAsync(IList<ArraySegment<byte>> segments)
         {

@@ -78,6 +78,6 @@ internal sealed class VerdictsQuery(bool isFresh, ShardId volume, IReadOnlyList<
     protected override IndexVerdict[] ReadAnswer(ref ByteReader from) =>
     [
         .. ListCodec.Read(ref from, LedgerCommands.MaxBatch, static (ref one) =>
-            new IndexVerdict((ChunkFate)one.U8(), one.Count(int.MaxValue), one.U32())),
+            new IndexVerdict((ChunkFate)one.U8(), one.ReadCount(int.MaxValue), one.U32())),
     ];
 }

@@ -87,7 +87,8 @@ internal sealed class IndexProgressQuery(LocalReplicas? own, bool isFresh)
         to.VarUInt((ulong)answer.Reconciled);
     }
 
-    protected override IndexProgress ReadAnswer(ref ByteReader from) => new(new(from.U64()), from.Count(int.MaxValue));
+    protected override IndexProgress ReadAnswer(ref ByteReader from) =>
+        new(new(from.U64()), from.ReadCount(int.MaxValue));
 }
 
 /// <summary>Has a member count the chunks of its ledger or index that the survivors cannot supply.</summary>

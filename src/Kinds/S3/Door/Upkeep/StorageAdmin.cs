@@ -58,7 +58,7 @@ internal static class StorageAdmin
 
     private static async Task<AdminPage> StatusAsync(KindRequest request, VolumeClient client)
     {
-        int first = PositionOf(request, 0, static (ref from) => from.Count(int.MaxValue));
+        int first = PositionOf(request, 0, static (ref from) => from.ReadCount(int.MaxValue));
         KeyspaceVolume[] volumes = [.. request.Keyspace.Volumes.Skip(first).Take(PageVolumes)];
         VolumeStatus?[] statuses = await Task.WhenAll(
             volumes.Select(volume => client.StatusAsync(volume.Shard, request.Stop).AsTask())).ConfigureAwait(false);
@@ -98,7 +98,7 @@ internal static class StorageAdmin
     private static async Task<AdminPage> GiveUpAsync(KindRequest request, VolumeClient client)
     {
         (int place, ChunkId? after) = PositionOf<(int, ChunkId?)>(request, (0, null), static (ref from) =>
-            (from.Count(int.MaxValue), from.Bool() ? ChunkId.Read(ref from) : null));
+            (from.ReadCount(int.MaxValue), from.Bool() ? ChunkId.Read(ref from) : null));
         if (place >= request.Keyspace.Volumes.Length) { return new([], 0, Next: null); }
         ShardId volume = request.Keyspace.Volumes[place].Shard;
         VolumeStatus status = await client.StatusAsync(volume, request.Stop).ConfigureAwait(false)

@@ -51,7 +51,7 @@ internal static class StorageMetrics
                 "quorate_s3_standby_lag_seconds", "gauge",
                 "How long the oldest chunk that this standby member lacks has waited.",
                 keyspaces.SelectMany(static keyspace => keyspace.Volumes)
-                    .Where(volume => context.Node.StandbyRegion().IsEstablishedOn(context.Node.Node, volume.Shard))
+                    .Where(volume => context.Node.StandbyRegion().HasStableAssignment(context.Node.Node, volume.Shard))
                     .Select(volume => keepers.Find(volume.Shard)?.Standby.LagSeconds ?? double.PositiveInfinity)
                     .Append(IndexLagOf(context.Node, keyspaces)).Max());
         }

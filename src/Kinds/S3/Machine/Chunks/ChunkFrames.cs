@@ -97,7 +97,7 @@ public static class ChunkFrames
         var reader = new ByteReader(frame);
         var request = new ChunkRequest(
             (ChunkOperation)reader.U8(), new(reader.U64()), ChunkId.Read(ref reader),
-            reader.Count(ChunkHeader.MaxLength), reader.Count(ChunkHeader.MaxLength),
+            reader.ReadCount(ChunkHeader.MaxLength), reader.ReadCount(ChunkHeader.MaxLength),
             ChunkHeader.Read(reader.Raw(reader.Remaining)));
         bool isValid = request.Operation switch
         {
@@ -114,7 +114,7 @@ public static class ChunkFrames
         if (!IsSealed(frame)) { return null; }
         var reader = new ByteReader(frame);
         var report = new ChunkReport(
-            (ChunkStatus)reader.U8(), new(reader.U64()), Count: reader.Count(ChunkHeader.MaxLength),
+            (ChunkStatus)reader.U8(), new(reader.U64()), Count: reader.ReadCount(ChunkHeader.MaxLength),
             Header: ChunkHeader.Read(reader.Raw(reader.Remaining)));
         bool isValid = report.Status <= ChunkStatus.Full && report.Count <= (report.Header?.Length ?? 0);
         return isValid && reader.AtEnd ? report : null;

@@ -41,7 +41,7 @@ public sealed record BucketEvent(
     ulong Number, Moment Time, EventType Type, EventOrigin Origin, string Rule, string Bucket, string Owner, string Key,
     VersionId? Version, long Size, string ETag)
 {
-    internal static EventType ReadType(ref ByteReader from) => (EventType)from.Count((int)EventType.ExpireMarker);
+    internal static EventType ReadType(ref ByteReader from) => (EventType)from.ReadCount((int)EventType.ExpireMarker);
 
     internal static BucketEvent Read(ref ByteReader from) => new(
         from.VarUInt(), Moment.Read(ref from), ReadType(ref from), EventOrigin.Read(ref from), from.Name(),

@@ -18,7 +18,7 @@ public sealed record NotificationRule(string Id, int Events, string Prefix, stri
         && (Begins(other.Prefix) || other.Begins(Prefix)) && (Ends(other.Suffix) || other.Ends(Suffix));
 
     internal static NotificationRule Read(ref ByteReader from) => new(
-        from.Name(), from.Count(int.MaxValue), from.Utf8(IndexLimits.KeyBytes), from.Utf8(IndexLimits.KeyBytes),
+        from.Name(), from.ReadCount(int.MaxValue), from.Utf8(IndexLimits.KeyBytes), from.Utf8(IndexLimits.KeyBytes),
         OutboxKey.ReadTarget(ref from));
 
     internal bool Matches(EventType type, string key) => (Events & (1 << (int)type)) != 0 && Begins(key) && Ends(key);

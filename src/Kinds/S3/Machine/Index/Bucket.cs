@@ -112,10 +112,10 @@ public sealed record Bucket(string Name, ulong Id, long Created, string Owner)
         var bucket = new Bucket(name, from.VarUInt(), from.Time(), from.Utf8())
         {
             Revision = from.Number(),
-            Versioning = (Versioning)from.Count((int)Versioning.Suspended),
+            Versioning = (Versioning)from.ReadCount((int)Versioning.Suspended),
             HasObjectLock = from.Bool(),
             DefaultRetention = DefaultRetention.Read(ref from),
-            Documents = from.Count(int.MaxValue),
+            Documents = from.ReadCount(int.MaxValue),
         };
         from.End();
         return bucket;

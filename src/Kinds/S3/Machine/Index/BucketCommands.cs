@@ -47,7 +47,7 @@ public sealed record CreateBucketWithDocuments(
 
     internal static CreateBucketWithDocuments Read(ref ByteReader from) =>
         new(CreateBucket.Read(ref from), from.List(IndexLimits.Batch, static (ref ByteReader one) =>
-            ((BucketDocument)one.U8(), one.Raw(one.Count(IndexLimits.ValueBytes)).ToArray())));
+            ((BucketDocument)one.U8(), one.Raw(one.ReadCount(IndexLimits.ValueBytes)).ToArray())));
 
     internal override void WriteFields(ByteWriter to)
     {
@@ -142,7 +142,7 @@ public sealed record SetDocument(BucketRef Bucket, BucketDocument Document, Read
 
     internal static SetDocument Read(ref ByteReader from) =>
         new(BucketRef.Read(ref from), (BucketDocument)from.U8(),
-            from.Raw(from.Count(IndexLimits.ValueBytes)).ToArray());
+            from.Raw(from.ReadCount(IndexLimits.ValueBytes)).ToArray());
 
     internal static bool IsWellFormed(BucketDocument document, ReadOnlyMemory<byte> bytes) =>
         document != BucketDocument.Notifications || NotificationRules.Decode(bytes) is not null;

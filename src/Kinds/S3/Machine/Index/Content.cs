@@ -27,7 +27,7 @@ public readonly record struct ContentRef(ContentKind Kind, BodyId Id)
     internal static ContentRef Numbered(ContentKind kind, ushort slot, ulong sequence) =>
         new(kind, new(slot, 0, 0, sequence));
 
-    internal static ContentRef Read(ref ByteReader from) => (ContentKind)from.Count((int)ContentKind.Parts) switch
+    internal static ContentRef Read(ref ByteReader from) => (ContentKind)from.ReadCount((int)ContentKind.Parts) switch
     {
         ContentKind.Empty => default,
         ContentKind.Chunks => new(ContentKind.Chunks, BodyId.Read(ref from)),
@@ -62,7 +62,7 @@ public readonly record struct NewBody(
     {
         buffer.Clear();
         StoredBody? stored = from.Bool() ? new(BodyId.Read(ref from), from.Chunks()) : null;
-        if (stored is null) { buffer.Raw(from.Raw(from.Count(IndexLimits.ValueBytes))); }
+        if (stored is null) { buffer.Raw(from.Raw(from.ReadCount(IndexLimits.ValueBytes))); }
         else { from.Require(stored.Length <= IndexLimits.BodyBytes && stored.Id.Slot < SlotRange.Count); }
         return new(buffer.WrittenMemory, stored, from.Name(), ObjectChecksum.Read(ref from));
     }

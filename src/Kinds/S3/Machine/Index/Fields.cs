@@ -39,7 +39,7 @@ internal static class Fields
 
     public static string Utf8(this ref ByteReader from, int maxBytes = IndexLimits.TextBytes)
     {
-        ReadOnlySpan<byte> bytes = from.Raw(from.Count(maxBytes));
+        ReadOnlySpan<byte> bytes = from.Raw(from.ReadCount(maxBytes));
         from.Require(System.Text.Unicode.Utf8.IsValid(bytes));
         return Encoding.UTF8.GetString(bytes);
     }
@@ -79,7 +79,7 @@ internal static class Fields
 
     public static ImmutableArray<T> List<T>(this ref ByteReader from, int max, FieldReader<T> read)
     {
-        int count = from.Count(Math.Min(max, from.Remaining));
+        int count = from.ReadCount(Math.Min(max, from.Remaining));
         if (count == 0) { return []; }
         ImmutableArray<T>.Builder items = ImmutableArray.CreateBuilder<T>(count);
         for (int i = 0; i < count; i++) { items.Add(read(ref from)); }
@@ -104,7 +104,7 @@ internal static class Fields
 
     public static ImmutableArray<ChunkRef> Chunks(this ref ByteReader from) =>
         from.List(IndexLimits.Chunks, static (ref ByteReader one) =>
-            new ChunkRef(new(one.VarUInt()), (uint)one.Number(uint.MaxValue), one.Count(int.MaxValue), one.U32()));
+            new ChunkRef(new(one.VarUInt()), (uint)one.Number(uint.MaxValue), one.ReadCount(int.MaxValue), one.U32()));
 
     public static void Chunks(this ByteWriter to, ImmutableArray<ChunkRef> chunks) =>
         to.List(chunks, static (chunk, writer) =>

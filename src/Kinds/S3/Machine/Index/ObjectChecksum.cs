@@ -51,7 +51,7 @@ public readonly record struct ObjectChecksum(ChecksumAlgorithm Algorithm, string
     public bool IsComposite => !IsNone && Value.Contains('-');
 
     internal static ChecksumAlgorithm ReadAlgorithm(ref ByteReader from) =>
-        (ChecksumAlgorithm)from.Count((int)ChecksumAlgorithm.XxHash128);
+        (ChecksumAlgorithm)from.ReadCount((int)ChecksumAlgorithm.XxHash128);
 
     internal static ObjectChecksum Read(ref ByteReader from) =>
         ReadAlgorithm(ref from) is not ChecksumAlgorithm.None and var algorithm ? new(algorithm, from.Name()) : default;

@@ -44,7 +44,7 @@ public readonly record struct DefaultRetention(RetentionMode Mode, int Days, int
     internal long Milliseconds => (Days + (365L * Years) + ((Years + 3) / 4)) * TimeSpan.MillisecondsPerDay;
 
     internal static DefaultRetention Read(ref ByteReader from) =>
-        new(ObjectLock.ReadMode(ref from), from.Count(MaxDays), from.Count(MaxYears));
+        new(ObjectLock.ReadMode(ref from), from.ReadCount(MaxDays), from.ReadCount(MaxYears));
 
     internal void Write(ByteWriter to)
     {
@@ -68,10 +68,13 @@ public readonly record struct ObjectLock(RetentionMode Mode, long RetainUntil, L
         LegalHold == LegalHold.On || Retains(now, bypassesGovernance);
 
     internal static RetentionMode ReadMode(ref ByteReader from) =>
-        (RetentionMode)from.Count((int)RetentionMode.Compliance);
+        (RetentionMode)from.ReadCount((int)RetentionMode.Compliance);
 
     internal static ObjectLock Read(ref ByteReader from) =>
-        new(ReadMode(ref from), from.Time(), (LegalHold)from.Count((int)LegalHold.On)) { UntilClock = from.Number() };
+        new(ReadMode(ref from), from.Time(), (LegalHold)from.ReadCount((int)LegalHold.On))
+        {
+            UntilClock = from.Number(),
+        };
 
     internal bool Retains(Moment now, bool bypassesGovernance) =>
         (Mode == RetentionMode.Compliance || (Mode == RetentionMode.Governance && !bypassesGovernance))

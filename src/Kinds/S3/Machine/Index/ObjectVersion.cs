@@ -71,7 +71,7 @@ public sealed record ObjectVersion(string Key)
             ETag = from.Name(),
             Checksum = ObjectChecksum.Read(ref from),
             Content = ContentRef.Read(ref from),
-            PartCount = from.Count(IndexLimits.Parts),
+            PartCount = from.ReadCount(IndexLimits.Parts),
             Lock = ObjectLock.Read(ref from),
             Invocation = from.VarUInt(),
             TagRevision = from.Number(),
@@ -104,8 +104,8 @@ public sealed record ObjectVersion(string Key)
     // Skips the tags, and reads only the first header.
     private static ImmutableArray<NamedValue> ReadStorageClass(ref ByteReader from)
     {
-        for (int texts = 2 * from.Count(from.Remaining); texts > 0; texts--) { from.Bytes(); }
-        return from.Count(from.Remaining) > 0 && Ascii.Equals(from.Bytes(), ObjectSettings.StorageClassHeader)
+        for (int texts = 2 * from.ReadCount(from.Remaining); texts > 0; texts--) { from.Bytes(); }
+        return from.ReadCount(from.Remaining) > 0 && Ascii.Equals(from.Bytes(), ObjectSettings.StorageClassHeader)
             ? [new(ObjectSettings.StorageClassHeader, from.Utf8())]
             : [];
     }

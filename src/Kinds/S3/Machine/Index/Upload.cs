@@ -52,7 +52,7 @@ public sealed record Part(
     internal static Part Read(ref ByteReader from)
     {
         var part = new Part(
-            from.Count(IndexLimits.Parts), from.Time(), from.Number(IndexLimits.BodyBytes), from.Name(),
+            from.ReadCount(IndexLimits.Parts), from.Time(), from.Number(IndexLimits.BodyBytes), from.Name(),
             ObjectChecksum.Read(ref from), ContentRef.Read(ref from));
         from.Require(part.Content.Kind != ContentKind.Parts);
         return part;

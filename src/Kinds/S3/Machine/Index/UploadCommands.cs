@@ -55,7 +55,7 @@ public sealed record PutPart(BucketRef Bucket, string Key, UploadId Upload, int 
     internal override StoredBody? Offered => Body.Stored;
 
     internal static PutPart Read(ref ByteReader from, ByteWriter buffer) => new(
-        BucketRef.Read(ref from), from.Key(), new(from.VarUInt()), from.Count(IndexLimits.Parts),
+        BucketRef.Read(ref from), from.Key(), new(from.VarUInt()), from.ReadCount(IndexLimits.Parts),
         NewBody.Read(ref from, buffer));
 
     internal override void WriteRest(ByteWriter to)

@@ -29,7 +29,7 @@ public readonly record struct ChunkShape(int Length, uint Crc, ErasureScheme Era
 
     /// <summary>Reads a shape. A failure shows in the reader.</summary>
     public static ChunkShape Read(ref ByteReader reader) => new(
-        reader.Count(int.MaxValue), reader.U32(), new(reader.U8(), reader.U8()),
+        reader.ReadCount(int.MaxValue), reader.U32(), new(reader.U8(), reader.U8()),
         ListCodec.Read(ref reader, MaxFragments, static (ref from) => from.U32()));
 
     /// <summary>True if the chunk has a fragment with this number. A whole copy is fragment 0.</summary>

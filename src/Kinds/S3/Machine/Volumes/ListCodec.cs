@@ -14,7 +14,7 @@ public static class ListCodec
     public static ImmutableArray<T> Read<T>(ref ByteReader reader, int max, ValueDecoder<T> read)
     {
         ImmutableArray<T>.Builder items =
-            ImmutableArray.CreateBuilder<T>(reader.Count(Math.Min(max, reader.Remaining)));
+            ImmutableArray.CreateBuilder<T>(reader.ReadCount(Math.Min(max, reader.Remaining)));
         while (items.Count < items.Capacity) { items.Add(read(ref reader)); }
         return items.MoveToImmutable();
     }

@@ -25,8 +25,9 @@ public sealed class VolumeMachine : KindMachine, IVolumeMachine
     public long ChunkCount => _book.Head.Chunks;
 
     /// <inheritdoc/>
-    public bool CanRemoveReplica(ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isHeard) =>
-        _book.Sets.All(set => set.CanSpare(leaving, voters, isHeard));
+    public bool CanRemoveReplica(
+        ReplicaId leaving, ImmutableArray<ReplicaId> voters, Func<ReplicaId, bool> isReachable) =>
+        _book.Sets.All(set => set.CanSpare(leaving, voters, isReachable));
 
     /// <inheritdoc/>
     public CommandUrgency UrgencyOf(ReadOnlySpan<byte> command) =>

@@ -23,7 +23,7 @@ public sealed class HostGrants
     /// <summary>Refuses to add or delete a virtual host if a grant would then leave or reach existing names.</summary>
     internal static OpResult? CheckChange(QueueState state, string host)
     {
-        if (!state.Has(FeatureLevel.HostGrants)) { return null; }
+        if (!state.Has(FeatureLevel.VirtualHostGrants)) { return null; }
         VirtualHost? outer = null;
         for (int end = host.LastIndexOf('/'); end > 0 && outer is null; end = host.LastIndexOf('/', end - 1))
         {

@@ -100,7 +100,7 @@ public readonly record struct OpResult(Outcome Outcome)
         var result = new OpResult((Outcome)(first & ~HasDetails));
         if (first < HasDetails) { return result; }
         result = result with { Code = (ReplyCode)from.U16(), Text = from.Text() };
-        long[] numbers = new long[from.Count(from.Remaining)];
+        long[] numbers = new long[from.ReadCount(from.Remaining)];
         for (int i = 0; i < numbers.Length; i++) { numbers[i] = from.VarInt(); }
         return result with { Numbers = [.. numbers] };
     }

@@ -103,7 +103,7 @@ internal sealed class DeadLetters(QueueState state)
     {
         if (ExchangeOf(queue, reason) is not null || IsKept(queue, reason))
         {
-            if (state.Has(FeatureLevel.DeadLetterLines)) { DeadLetterLine.Add(state, queue, entry, reason); }
+            if (state.Has(FeatureLevel.OrderedDeadLetters)) { DeadLetterLine.Add(state, queue, entry, reason); }
             else { state.Backlog.Hold(entry with { Fate = reason }, delay: 0); }
             return;
         }
@@ -164,7 +164,7 @@ internal sealed class DeadLetters(QueueState state)
         ExchangeNameOf(queue, reason) is { } name ? queue.Host.Exchanges.GetValueOrDefault(name) : null;
 
     private bool IsKept(LiveQueue queue, DeathReason reason) =>
-        state.Has(FeatureLevel.DeadLetterLines) && queue.Settings.KeepsDeadLetters
+        state.Has(FeatureLevel.OrderedDeadLetters) && queue.Settings.KeepsDeadLetters
         && ExchangeNameOf(queue, reason) is not null;
 
     private Message Describe(Message message, LiveQueue queue, DeathReason reason)

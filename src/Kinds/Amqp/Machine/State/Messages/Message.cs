@@ -72,8 +72,8 @@ public readonly ref struct Message
         var from = new ByteReader(bytes);
         message = new()
         {
-            Exchange = from.Raw(from.Count(QueueLimits.NameBytes)),
-            RoutingKey = from.Raw(from.Count(QueueLimits.NameBytes)),
+            Exchange = from.Raw(from.ReadCount(QueueLimits.NameBytes)),
+            RoutingKey = from.Raw(from.ReadCount(QueueLimits.NameBytes)),
             Properties = new(from.Bytes()),
             Notes = from.Bytes(),
             Group = from.Name() is { Length: > 0 } group ? group : null,
@@ -87,7 +87,7 @@ public readonly ref struct Message
 
     private static T[]? ReadAll<T>(scoped ref ByteReader from, RowReader<T> read)
     {
-        int count = from.Count(from.Remaining);
+        int count = from.ReadCount(from.Remaining);
         T[]? items = count == 0 ? null : new T[count];
         for (int i = 0; i < count; i++) { items![i] = read(ref from); }
         return items;

@@ -128,7 +128,7 @@ internal sealed class SessionBook
     public void FollowUsers(KvAuthState users, bool mayPublish)
     {
         long rules = (_state.ChecksServerNames ? ServerNamesChecked : 0)
-            + (_state.Has(FeatureLevel.HostGrants) ? HostsChecked : 0);
+            + (_state.Has(FeatureLevel.VirtualHostGrants) ? HostsChecked : 0);
         long access = users.IsEnabled ? users.Revision + 1 + rules : 0;
 
         // A shard that a restore is filling has no connections, and its rows must stay as they are.

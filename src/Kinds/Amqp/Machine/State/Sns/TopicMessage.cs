@@ -114,7 +114,7 @@ public sealed record TopicMessage(ReadOnlyMemory<byte> Body, int Size)
     }
 
     private static string Token(ref ByteReader from) =>
-        Encoding.ASCII.GetString(from.Raw(from.Count(QueueLimits.NameBytes)));
+        Encoding.ASCII.GetString(from.Raw(from.ReadCount(QueueLimits.NameBytes)));
 
     private static UInt128 Hash(byte[] bytes) => BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(bytes));
 }

@@ -7,7 +7,7 @@ namespace Quorate.Checking.Live;
 /// Converts a linearizability violation to JSON for the dashboard's timeline: the clients' operations and the faults as
 /// bars, and sentences that explain the contradiction.
 /// </summary>
-internal static class ViolationPicture
+internal static class ViolationDiagram
 {
     /// <summary>Returns the <c>picture</c> field of a verdict.</summary>
     /// <param name="violation">A violation of a register whose values are unique.</param>

@@ -7,7 +7,7 @@ namespace Quorate.Replication;
 /// Schedules the engine's maintenance that no write triggers. It records the runs of tombstones that readers have
 /// found, and reclaims the space of deleted rows and of the log. It wakes no replica.
 /// </summary>
-internal sealed class StoreUpkeep(ShardLoop loop, Replica replica, IStateMachine machine, LogRetention log)
+internal sealed class StoreMaintenance(ShardLoop loop, Replica replica, IStateMachine machine, LogRetention log)
 {
     private const int ShortageDivisor = 5;
     private const long IdleBytes = 64 * 1024; // A shard that applies fewer bytes between two garbage checks is idle.

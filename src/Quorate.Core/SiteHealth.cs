@@ -7,7 +7,7 @@ namespace Quorate.Core;
 /// <param name="keyspace">The keyspace.</param>
 /// <param name="table">The placement map.</param>
 /// <param name="members">Maps each member of the cluster to whether it is reachable.</param>
-public sealed class SiteCensus(Keyspace keyspace, PlacementTable table, IReadOnlyDictionary<NodeId, bool> members)
+public sealed class SiteHealth(Keyspace keyspace, PlacementTable table, IReadOnlyDictionary<NodeId, bool> members)
 {
     /// <summary>True if enough sites are serving to form both a write quorum (W) and a read quorum (R).</summary>
     public bool IsAvailable => MeetsQuorums(keyspace.Sites.Count(IsServing));

@@ -6,12 +6,12 @@ namespace Quorate.Storage.Engine;
 /// Flushes record the last write to each range, and readers search the memtables for later writes, so the write path
 /// does no extra work. Thread-safe.
 /// </summary>
-internal sealed class RangeNotes
+internal sealed class RangeDigestCache
 {
     private readonly object _gate = new();
     private RangeWriteTracker _flushedWrites = new([[]]);
-    private UInt128[] _notes = [];
-    private ulong _notesSequence;
+    private UInt128[] _digests = [];
+    private ulong _digestsSequence;
 
     // Returns a tracker in which a flush records its writes. The flush must call EndFlush before its memtable leaves
     // the engine's read state.
@@ -30,11 +30,11 @@ internal sealed class RangeNotes
     public void Store(IReadOnlyList<(byte[] Lower, UInt128 Note)> ranges, ulong sequence)
     {
         var flushed = new RangeWriteTracker([.. ranges.Select(static range => range.Lower)]);
-        UInt128[] notes = [.. ranges.Select(static range => range.Note)];
+        UInt128[] digests = [.. ranges.Select(static range => range.Note)];
         using (LockScope.Enter(_gate))
         {
             flushed.Add(_flushedWrites);
-            (_flushedWrites, _notes, _notesSequence) = (flushed, notes, sequence);
+            (_flushedWrites, _digests, _digestsSequence) = (flushed, digests, sequence);
         }
     }
 
@@ -43,27 +43,27 @@ internal sealed class RangeNotes
     // memtables, or was flushed before the view was opened.
     public UInt128? Find(ReadState state, ulong sequence, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
-        UInt128 note;
-        ulong notesSequence;
+        UInt128 digest;
+        ulong digestsSequence;
         using (LockScope.Enter(_gate))
         {
             int index = _flushedWrites.IndexOf(lower);
             bool isSameRange = lower.SequenceEqual(_flushedWrites.LowerBounds[index])
                 && upper.SequenceEqual(_flushedWrites.UpperBoundOf(index));
-            if (!isSameRange || _notes.Length == 0 || sequence < _notesSequence || _flushedWrites[index] > _notesSequence)
+            if (!isSameRange || _digests.Length == 0 || sequence < _digestsSequence || _flushedWrites[index] > _digestsSequence)
             {
                 return null;
             }
 
-            (note, notesSequence) = (_notes[index], _notesSequence);
+            (digest, digestsSequence) = (_digests[index], _digestsSequence);
         }
 
         foreach (MemTable table in state.MemTables)
         {
-            if (table.HasWrites(lower, upper, after: notesSequence, sequence)) { return null; }
+            if (table.HasWrites(lower, upper, after: digestsSequence, sequence)) { return null; }
         }
 
-        return note;
+        return digest;
     }
 }
 
