@@ -22,8 +22,8 @@ public sealed partial class RaftCore
     private const int RecallElectionTimeouts = 5;
 
     // The number of election timeouts without a leader after which the vote floor (_voteFloor) expires. The replica
-    // that has the entry at the vote floor may have restarted too, and may need RecallTimeouts election timeouts before
-    // it can campaign.
+    // that has the entry at the vote floor may have restarted too, and may need RecallElectionTimeouts election
+    // timeouts before it can campaign.
     private const int VoteFloorElectionTimeouts = 2 * RecallElectionTimeouts;
 
     private readonly SortedDictionary<ReplicaId, RecallReply> _recallReplies = [];

@@ -26,7 +26,7 @@ public sealed partial class ShardRoleTests
         "KeyspaceCommand.cs", "KeyspaceListing.cs", "KeyspaceTables.cs", "PlacementAnswer.cs", "PlacementTables.cs",
         "PrintedPlan.cs", "QuorumAdvice.cs", "ShardCommand.cs",
 
-        // These hand a site to SiteCensus, which judges it by W and R.
+        // These hand a site to SiteHealth, which judges it by W and R.
         "LeaveRules.cs", "PlacementReport.cs", "RemovalRules.cs",
 
         // The planner learns from the reports of members which shards are volumes.

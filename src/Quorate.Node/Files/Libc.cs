@@ -8,8 +8,8 @@ namespace Quorate.Node.Files;
 
 // The libc calls that .NET does not expose, or whose errors .NET ignores. On .NET 10.0.12 for Linux, FlushToDisk and
 // Flush(true) return normally when fsync fails, because the native shim stores the result of a comparison instead of
-// the return value of fsync. The error numbers in this class are the same on Linux and macOS. Platform.Numbers has the
-// numbers that differ.
+// the return value of fsync. The error numbers in this class are the same on Linux and macOS. Platform.Constants has
+// the numbers that differ.
 internal static partial class Libc
 {
     public const int NotPermitted = 1;

@@ -20,8 +20,8 @@ public enum LogFormat
 
 /// <summary>
 /// Writes log lines to streams, such as standard error or files. The writes happen on a dedicated thread, so that a
-/// blocked stream does not block callers. While <see cref="MaxQueuedLines"/> lines are queued, new lines are dropped and
-/// counted.
+/// blocked stream does not block callers. While <see cref="MaxQueuedLines"/> lines are queued, new lines are dropped
+/// and counted.
 /// </summary>
 public sealed class LineLog : INodeLog, IDisposable
 {

@@ -16,7 +16,7 @@ internal sealed class EntryApplier(
 
     private readonly ByteWriter _reply = new();
 
-    // Invariant: at most one of _deferredCommand and _pausedAfter is set, and it refers to the entry at
+    // Invariant: at most one of _deferredCommand and _appliedBeforePause is set, and it refers to the entry at
     // _interruptedIndex.
     private LogIndex _interruptedIndex; // The last entry that was interrupted. Its elapsed time is counted only once.
     // The command that is being applied in steps. Number is its 1-based position in the entry, or 0 if there is no such

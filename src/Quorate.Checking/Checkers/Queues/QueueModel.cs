@@ -238,7 +238,8 @@ internal sealed class QueueHistory(string name, Findings findings)
         public void ExtendPresence(long time) => PresentUntil = Math.Max(PresentUntil, time);
 
         /// <summary>
-        /// Updates <see cref="LatestPushTime"/> and <see cref="PresentUntil"/> from an operation that returned this element.
+        /// Updates <see cref="LatestPushTime"/> and <see cref="PresentUntil"/> from an operation that returned this
+        /// element.
         /// </summary>
         public void RecordObservation(HistoryOperation operation)
         {

@@ -32,7 +32,7 @@ internal sealed class TableWriter : IDisposable
     // For each value file, the number and size of the values that this table points to. Finish adds the files' lengths.
     private readonly List<ValueFileUsage> _valueFileUsages = [];
 
-    // Maps a value file's number to its index in _valueFileUses.
+    // Maps a value file's number to its index in _valueFileUsages.
     private readonly Dictionary<ulong, int> _usageIndexByFile = [];
     private long _flushedBytes;
     private byte[]? _smallest;

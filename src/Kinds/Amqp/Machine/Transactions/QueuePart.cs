@@ -18,7 +18,9 @@ public sealed record AckStep(Receipt Receipt) : PartStep;
 /// <param name="Encoded">What <see cref="Message.Write"/> wrote.</param>
 public sealed record PublishStep(string VirtualHost, bool IsMandatory, ReadOnlyMemory<byte> Encoded) : PartStep
 {
-    /// <summary>Null for the rules of an AMQP publish. Terms need <see cref="FeatureLevel.TransactionPublishOptions"/>.</summary>
+    /// <summary>
+    /// Null for the rules of an AMQP publish. Terms need <see cref="FeatureLevel.TransactionPublishOptions"/>.
+    /// </summary>
     public SendTerms? Terms { get; init; }
 }
 
