@@ -46,26 +46,42 @@ internal static class JsonEdits
     public static void ArrayPop(JsonCall json)
     {
         long index = json.Integer(3, absent: -1);
-        EditArrays(json, hasTextResults: true, items =>
+        Edit(json, json.Path(), JsonValueKind.Array, hasTextResults: true, array =>
         {
-            if (items.Count == 0) { return default; }
-            int at = Math.Min(JsonStep.Clamp(index, items.Count), items.Count - 1);
-            JsonItem popped = items[at];
-            items.RemoveAt(at);
-            return popped.ToText();
+            JsonElements? elements = array.ScanElements();
+            int count = elements?.Count ?? TakeApart(json, array);
+            if (count == 0) { return default; }
+            int at = Math.Min(JsonStep.Clamp(index, count), count - 1);
+            if (elements is null)
+            {
+                JsonItem item = array.Children[at];
+                array.Children.RemoveAt(at);
+                return item.ToText();
+            }
+
+            (ReadOnlyMemory<byte> before, var popped) = (elements.Slice(0, at), elements.Slice(at, at + 1));
+            array.ReplaceElements([before, elements.Slice(at + 1, count)], json.NewBuffer);
+            return popped;
         });
     }
 
     public static void ArrayTrim(JsonCall json)
     {
         (long start, long stop) = (json.Integer(3), json.Integer(4));
-        EditArrays(json, hasTextResults: false, items =>
+        Edit(json, json.Path(), JsonValueKind.Array, hasTextResults: false, array =>
         {
-            int end = Math.Min(JsonStep.Clamp(stop, items.Count) + 1, items.Count);
-            int from = Math.Min(JsonStep.Clamp(start, items.Count), end);
-            items.RemoveRange(end, items.Count - end);
-            items.RemoveRange(0, from);
-            return Text(items.Count);
+            JsonElements? elements = array.ScanElements();
+            int count = elements?.Count ?? TakeApart(json, array);
+            int end = Math.Min(JsonStep.Clamp(stop, count) + 1, count);
+            int from = Math.Min(JsonStep.Clamp(start, count), end);
+            if (elements is not null) { array.ReplaceElements([elements.Slice(from, end)], json.NewBuffer); }
+            else
+            {
+                array.Children.RemoveRange(end, count - end);
+                array.Children.RemoveRange(0, from);
+            }
+
+            return Text(end - from);
         });
     }
 
@@ -74,13 +90,23 @@ internal static class JsonEdits
         List<JsonItem> values = [.. Enumerable.Range(firstValue, json.Call.Count - firstValue).Select(json.Value)];
         Edit(json, json.Path(), JsonValueKind.Array, hasTextResults: false, array =>
         {
-            if (index is null && array.TryAppend(values, json.NewBuffer)) { return Text(array.CountChildren()); }
-            List<JsonItem> items = array.Children;
-            json.Budget.Spend(items.Count);
-            long at = (index < 0 ? index + items.Count : index) ?? items.Count;
-            if (at < 0 || at > items.Count) { throw new JsonRefusalException("ERR index out of bounds"); }
-            items.InsertRange((int)at, values.ConvertAll(value => new JsonItem(value.ToText(), json.Budget)));
-            return Text(items.Count);
+            JsonElements? elements = array.ScanElements();
+            int count = elements?.Count ?? TakeApart(json, array);
+            long place = (index < 0 ? index + count : index) ?? count;
+            if (place < 0 || place > count) { throw new JsonRefusalException("ERR index out of bounds"); }
+            int at = (int)place;
+            List<ReadOnlyMemory<byte>> texts = values.ConvertAll(static value => value.ToText());
+            if (elements is null)
+            {
+                array.Children.InsertRange(at, texts.ConvertAll(text => new JsonItem(text, json.Budget)));
+            }
+            else
+            {
+                json.Budget.Step(texts.Count);
+                array.ReplaceElements([elements.Slice(0, at), .. texts, elements.Slice(at, count)], json.NewBuffer);
+            }
+
+            return Text(count + values.Count);
         });
     }
 
@@ -141,13 +167,12 @@ internal static class JsonEdits
 
     private static byte[] Text(Int128 number) => Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
 
-    private static void EditArrays(
-        JsonCall json, bool hasTextResults, Func<List<JsonItem>, ReadOnlyMemory<byte>> change) =>
-        Edit(json, json.Path(), JsonValueKind.Array, hasTextResults, array =>
-        {
-            json.Budget.Spend(array.Children.Count);
-            return change(array.Children);
-        });
+    // Returns the number of elements.
+    private static int TakeApart(JsonCall json, JsonItem array)
+    {
+        json.Budget.Spend(array.Children.Count);
+        return array.Children.Count;
+    }
 
     // A result is a text or the digits of an integer. It is empty if the match has not changed.
     private static void Edit(

@@ -110,26 +110,28 @@ internal sealed class JsonItem
     {
         if (!IsContainer || !MayScan()) { return Children.Count; }
         _budget.Skip(_text.Length);
+        if (Kind == JsonValueKind.Array) { return new JsonElements(_text).Count; }
         int count = 0;
         for (int at = 1; at < _text.Length - 1; count++) { NextChild(_text.Span, ref at); }
         return count;
     }
 
-    /// <summary>Appends elements to the text of an array. Returns false if that has been taken apart.</summary>
-    public bool TryAppend(List<JsonItem> values, Func<int, ByteWriter> buffer)
+    /// <summary>Returns the elements in the text of an array, or null if that has been taken apart.</summary>
+    public JsonElements? ScanElements()
     {
-        if (_picked is not null || !MayScan()) { return false; }
-        ByteWriter to = buffer(_text.Length + values.Sum(static value => 1 + value.ToText().Length));
-        Put(to, _text[..^1]);
-        foreach (JsonItem value in values)
-        {
-            if (to.Length > 1) { to.U8((byte)','); }
-            Put(to, value.ToText());
-        }
+        if (_picked is not null || !MayScan()) { return null; }
+        _budget.Skip(2L * _text.Length); // One pass counts the elements, and another finds them.
+        return new(_text);
+    }
 
-        to.U8((byte)']');
-        _text = to.WrittenMemory;
-        return true;
+    /// <summary>Replaces an array with one that consists of values and slices of <see cref="JsonElements"/>.</summary>
+    public void ReplaceElements(List<ReadOnlyMemory<byte>> parts, Func<int, ByteWriter> buffer)
+    {
+        int length = 2 + parts.Sum(static part => 1 + part.Length);
+        _budget.Skip(length);
+        ByteWriter to = buffer(length);
+        JsonElements.Join(to, parts);
+        Replace(to.WrittenMemory);
     }
 
     /// <summary>Adds a member to an object.</summary>
@@ -172,6 +174,10 @@ internal sealed class JsonItem
             ? Children.Zip(other.Children).All(static pair => pair.First.IsSameAs(pair.Second))
             : Children.All(member => other.Member(member.Name.Span)?.IsSameAs(member) == true));
     }
+
+    /// <summary>Compares the value with canonical text.</summary>
+    public bool IsSameAs(ReadOnlyMemory<byte> text) => text.Length == _text.Length
+        && (IsContainer ? IsSameAs(new JsonItem(text, _budget)) : _text.Span.SequenceEqual(text.Span));
 
     /// <summary>Writes the value. Without a layout, the text is canonical.</summary>
     public void Write(ByteWriter to, JsonLayout? layout, int depth)

@@ -132,10 +132,20 @@ internal static class JsonReads
         if (json.Open() is not { IsThere: true } entry) { throw new JsonRefusalException(NoPath); }
         Inspect(json, entry, JsonValueKind.Array, NoPath, JsonRefusalException.Expected("array"), array =>
         {
-            int count = array.Children.Count;
+            JsonElements? elements = array.ScanElements();
+            int count = elements?.Count ?? array.Children.Count;
             int from = Math.Min(JsonStep.Clamp(start, count), Math.Max(0, count - 1));
             int to = end == 0 ? count : JsonStep.Clamp(end, count);
-            json.Reply.Integer(array.Children.FindIndex(from, Math.Max(0, to - from), wanted.IsSameAs));
+            int at = from;
+            while (at < to && !IsWanted(at)) { at++; }
+            json.Reply.Integer(at < to ? at : -1);
+
+            bool IsWanted(int index)
+            {
+                if (elements is null) { return wanted.IsSameAs(array.Children[index]); }
+                json.Budget.Step();
+                return wanted.IsSameAs(elements.Slice(index, index + 1));
+            }
         });
     }
 
