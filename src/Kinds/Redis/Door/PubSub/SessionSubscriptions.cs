@@ -95,6 +95,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
     public async ValueTask RegisterAsync()
     {
         IsRegistering = false;
+        BeginToListen();
         while (!await _keyspace.Subscriptions.RegisterAsync().ConfigureAwait(false) && HasAny)
         {
             await _keyspace.Scheduler.DelayAsync(SubscriptionRegistry.RetryDelay).ConfigureAwait(false);
@@ -104,11 +105,12 @@ internal sealed class SessionSubscriptions(RedisSession session)
         session.Output.Release();
     }
 
-    /// <summary>Notes that the session has passed its replies to the output. New subscriptions begin now.</summary>
+    /// <summary>Notes that the session has passed its replies to the output. New subscriptions may begin now.</summary>
+    /// <remarks>While the output is held they wait, so that one which ends at once never reaches the log.</remarks>
     public void NoteSent()
     {
         IsConfirming = false;
-        if (_toListen.Count > 0) { BeginToListen(); }
+        if (_toListen.Count > 0 && !IsRegistering) { BeginToListen(); }
     }
 
     /// <summary>Stops the messages before the client moves to another member, and notes their position.</summary>

@@ -294,6 +294,7 @@ internal sealed class RedisSession
         if (DoorVerbs.Find(spec) is { } verb)
         {
             if (spec.Name == "multi" && Transaction.TryBeginHeld()) { return default; }
+            if (CountsSubscribersAmongWrites(spec) && Batch.TryAdd(spec, words, isRead: false)) { return default; }
             return spec.Name == "exec" && Transaction.MayJoinBatch ? JoinBatchAsync() : AnswerAsync(spec, verb, words);
         }
 
@@ -455,6 +456,11 @@ internal sealed class RedisSession
         words[0][.._lastLength].CopyTo(_lastName);
         return spec;
     }
+
+    // The machine has the same counts. PING does not join a batch, because it must not fail with a refused write.
+    private bool CountsSubscribersAmongWrites(CommandSpec spec) => Batch is { Count: > 0, IsWriting: true }
+        && spec.Name is "pubsub|numsub" or "pubsub|shardnumsub"
+        && AnswersForCluster && Keyspace.Sharded is null && Skipped == 0 && !Keyspace.Pause.IsOn;
 
     // A pooled connection that has once run a script must not overdraw with all its later replies.
     private void NoteJobs(CommandSpec spec)

@@ -163,7 +163,7 @@ public sealed class CommandSpec
 
     /// <summary>True if it may be a <see cref="RidingRead"/>. Fast reads ride with writes without a budget.</summary>
     public bool RidesUnderBudget => (Flags & (CommandFlags.ReadOnly | CommandFlags.Fast)) == CommandFlags.ReadOnly
-        && !Keys.IsEmpty && !HasAny(CommandTraits.Scripting | CommandTraits.ReadsClock);
+        && (!Keys.IsEmpty || Spread == SpreadForm.Any) && !HasAny(CommandTraits.Scripting | CommandTraits.ReadsClock);
 
     internal CommandHandler? Handler { get; }
 
