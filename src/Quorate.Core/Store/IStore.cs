@@ -157,6 +157,11 @@ public interface IReadView : IStoreReader, IDisposable
     /// </summary>
     bool MayHaveWritten(LogIndex after, ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => after != AppliedIndex;
 
+    /// <summary>Frees the values that lookups have returned. The caller must not use them again.</summary>
+    void ReleaseValues()
+    {
+    }
+
     /// <summary>
     /// Disposes of the view and lets the store reuse the object immediately. The caller must hold the only reference,
     /// and must not use it again.

@@ -193,6 +193,8 @@ internal sealed class ReadView(PointReaders readers) : IReadView
         return false;
     }
 
+    public void ReleaseValues() => _reader?.Release();
+
     public void Dispose()
     {
         ReadState? held = _state;

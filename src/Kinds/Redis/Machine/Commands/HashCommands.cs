@@ -106,6 +106,7 @@ internal static class HashCommands
     {
         if (hash.TryGet(field, out HashValue value)) { call.Reply.Bulk(value.Bytes); }
         else { call.Reply.Null(); }
+        call.Data.ReleaseValue(value.Bytes.Length);
     }
 
     private static void GetSome(Call call)
@@ -117,7 +118,10 @@ internal static class HashCommands
 
     private static void Exists(Call call)
     {
-        if (TryOpen(call, out _, out HashFields hash)) { call.Reply.Integer(hash.TryGet(call[2], out _)); }
+        if (!call.TryOpen(1, KeyType.Hash, out Entry entry)) { return; }
+        call.Reply.Integer(entry.Head.FieldDeadline == 0
+            ? new FieldMap(call.Data, entry).Has(call[2])
+            : new HashFields(call.Data, entry).TryGet(call[2], out _));
     }
 
     private static void Length(Call call)

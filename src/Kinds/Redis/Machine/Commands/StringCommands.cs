@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
 
@@ -63,8 +64,18 @@ internal static class StringCommands
         {
             call.Data.Begin(); // Each is done with at once, however many there are.
             Entry entry = call.Open(i);
-            if (entry.IsThere && entry.Head.Type == KeyType.String) { ReplyValue(call, entry); }
-            else { call.Reply.Null(); }
+            if (!entry.IsThere || entry.Head.Type != KeyType.String) { call.Reply.Null(); }
+            else if (call.Reply.IsOverfull && call.Data.Store is IReadView)
+            {
+                // The reply is only measured. Replicas cannot skip the value, because they must count the same rows.
+                call.Reply.ReserveBulk(entry.StringLength);
+            }
+            else
+            {
+                int begin = call.Reply.Bytes.Length;
+                ReplyValue(call, entry);
+                call.Data.ReleaseValue(call.Reply.Bytes.Length - begin);
+            }
         }
     }
 

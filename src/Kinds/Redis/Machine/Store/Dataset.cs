@@ -270,6 +270,12 @@ internal sealed partial class Dataset(IStoreReader store, StateHead head)
         _used.Clear();
     }
 
+    /// <summary>Lets a view free a large value that was copied. No value of the store may be in use.</summary>
+    public void ReleaseValue(int length)
+    {
+        if (length > DetachedValue.MaxRewrittenBytes) { (store as IReadView)?.ReleaseValues(); }
+    }
+
     /// <summary>Ends a command of the log. A key is a slice of the log entry, and would keep all of it alive.</summary>
     public void ReleaseKeys()
     {

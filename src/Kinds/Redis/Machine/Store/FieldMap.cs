@@ -55,8 +55,13 @@ internal sealed partial class FieldMap(Dataset data, Entry entry)
         return isThere;
     }
 
-    /// <summary>True if it has the field.</summary>
-    public bool Has(ReadOnlySpan<byte> field) => TryGet(field, out _);
+    /// <summary>True if it has the field. A large value is not read for that.</summary>
+    public bool Has(ReadOnlySpan<byte> field)
+    {
+        if (!HasRows) { return Find(field, out _, out _, out _); }
+        Row(field);
+        return data.Store.TryGetHead(_row.Written, out _);
+    }
 
     /// <summary>Sets a field's value.</summary>
     /// <param name="field">The field.</param>
