@@ -40,6 +40,10 @@ public static class CommandTable
     private static readonly FrozenDictionary<string, CommandSpec> ByName = Collect();
     private static readonly FrozenDictionary<string, CommandSpec>.AlternateLookup<ReadOnlySpan<char>> Lookup = ByName.GetAlternateLookup<ReadOnlySpan<char>>();
 
+    private static readonly FrozenDictionary<ulong, CommandSpec> ByShortName = ByName.Values
+        .Where(static spec => spec.Name.Length <= sizeof(ulong) && spec.Name.All(char.IsAsciiLetter))
+        .ToFrozenDictionary(static spec => Pack(Encoding.ASCII.GetBytes(spec.Name)));
+
     /// <summary>Every command and subcommand, in order of name.</summary>
     public static ImmutableArray<CommandSpec> WithSubcommands { get; } = [.. ByName.Values.OrderBy(static spec => spec.Name, StringComparer.Ordinal)];
 
@@ -57,6 +61,11 @@ public static class CommandTable
     /// <summary>The command of that name, in whatever case; null if there is none.</summary>
     public static CommandSpec? Find(ReadOnlySpan<byte> name)
     {
+        if (name.Length <= sizeof(ulong) && ByShortName.TryGetValue(Pack(name), out CommandSpec? known))
+        {
+            return known;
+        }
+
         if (name.Contains((byte)'|')) { return null; } // Subcommands are found by two words.
         Span<char> lower = stackalloc char[32];
         return name.Length <= lower.Length && Ascii.ToLower(name, lower, out int length) == System.Buffers.OperationStatus.Done && Lookup.TryGetValue(lower[..length], out CommandSpec? spec)
@@ -127,6 +136,14 @@ public static class CommandTable
 
         bool isForLog = (spec.Flags & CommandFlags.Write) != 0 || spec.HasAny(CommandTraits.Publishes);
         return isReadOnly && isForLog ? "ERR Write commands are not allowed from read-only scripts." : null;
+    }
+
+    // The bit of lower case turns no other byte into a letter.
+    private static ulong Pack(ReadOnlySpan<byte> name)
+    {
+        ulong packed = 0;
+        foreach (byte letter in name) { packed = (packed << 8) | letter | 0x20; }
+        return packed;
     }
 
     // What scripts in legacy entries may not call, although the table allows it.

@@ -1,10 +1,13 @@
 using System.Collections.Immutable;
+using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
 
 /// <summary>Members of a sorted set by index, by score or by name: to be read, counted, removed or stored.</summary>
 internal static class SortedSetRangeCommands
 {
+    private const int MaxFewMembers = 8; // A walk counts so many faster than two ranks do.
+
     public static readonly ImmutableArray<CommandSpec> Table =
     [
         new("zcount", 4, "Fr", "1,1,1", "@1:0/1 RO", "2.0", "read sortedset fast", static call => Count(call, RangeKind.Score)),
@@ -50,7 +53,7 @@ internal static class SortedSetRangeCommands
         if (!RangeRequest.TryRead(call, 2, kind, isReversed: false, stores: false, out RangeRequest request)) { return; }
         if (!SortedSetCommands.TryOpen(call, 1, out Entry entry, out ScoreMap set)) { return; }
         ScoreRange range = request.In(set);
-        long count = range.Count(set);
+        (MemberPiece? few, long count) = FindFew(set, range) ?? (null, range.Count(set));
         call.Reply.Integer(count);
         if (count == 0) { return; }
         if (count == set.Count)
@@ -61,8 +64,18 @@ internal static class SortedSetRangeCommands
             return;
         }
 
-        range.VisitInPieces(set, (member, _) => set.Remove(member));
+        if (few is null) { range.VisitInPieces(set, (member, _) => set.Remove(member)); }
+        else { few.Visit((member, _) => set.Remove(member)); }
         SortedSetCommands.SaveRemoval(call, entry, set, name);
+    }
+
+    // Returns null if the range has more members, or long ones.
+    private static (MemberPiece?, long)? FindFew(ScoreMap set, ScoreRange range)
+    {
+        if (set.Map.Data.Level < FeatureLevel.FewerRowReads) { return null; }
+        (var piece, long count, bool fits) = (new MemberPiece(set.Budgets, set.Map.Entry.TakeBuffer()), 0, true);
+        range.Visit(set, (member, score) => fits = ++count <= MaxFewMembers && piece.Add(member, score));
+        return fits ? (piece, count) : null;
     }
 
     private static void Store(Call call)
