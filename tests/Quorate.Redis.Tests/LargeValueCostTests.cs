@@ -109,6 +109,10 @@ public sealed class LargeValueCostTests
     [InlineData("JSON.SET k $.new 1")]
     [InlineData("JSON.DEL k $.items[9000].name")]
     [InlineData("JSON.ARRAPPEND k $.items {}")]
+    [InlineData("JSON.ARRINSERT k $.items 5000 {}")]
+    [InlineData("JSON.ARRPOP k $.items 17")]
+    [InlineData("JSON.ARRTRIM k $.items 1 -1")]
+    [InlineData("JSON.ARRINDEX k $.items 1")]
     [InlineData("JSON.GET k $.items[-1]")]
     [InlineData("JSON.ARRLEN k $.items")]
     public void A_small_edit_writes_one_page_and_does_not_take_the_document_apart(string command)
@@ -205,6 +209,63 @@ public sealed class LargeValueCostTests
             new DraftScripts(compiled).For(data).Compile("hash", source, out _));
     }
 
+    [Fact]
+    public void Array_commands_have_the_same_results_in_the_text_as_in_an_array_that_is_taken_apart()
+    {
+        var random = new Prng(3);
+        var whole = new StructuresHarness { Level = Before };
+        string[] others = ["null", "\"a,]\"", "[1,2]", "[]", """{"a":1,"b":[3]}""", """{"b":[3],"a":1}"""];
+        for (int i = 0; i < 300; i++)
+        {
+            if (i % 6 == 0)
+            {
+                int length = random.Below(random.Chance(1, 4) ? 3 : 1200);
+                Both("JSON.SET", "k", "$", $"[[{string.Join(',', Enumerable.Range(0, length).Select(_ => Value()))}]]");
+            }
+
+            string path = ((string[])["$[0]", "[0]", "$[0]", "$..*", "$[0,0,0,0,0,0]"])[random.Below(5)];
+            Both(random.Below(4) switch
+            {
+                0 => ["JSON.ARRINSERT", "k", path, Index(), Value(), Value()],
+                1 => ["JSON.ARRPOP", "k", path, Index()],
+                2 => ["JSON.ARRTRIM", "k", path, Index(), Index()],
+                _ => ["JSON.ARRINDEX", "k", path, random.Chance(1, 2) ? Value() : others[4], Index(), Index()],
+            });
+            Both("JSON.GET", "k");
+        }
+
+        void Both(params string[] words) => Assert.Equal(whole.Do(words), _redis.Do(words));
+
+        string Value() => random.Chance(1, 60) ? others[random.Below(others.Length)] : $"{random.Below(120)}";
+
+        string Index() => $"{(random.Chance(1, 2) ? random.Below(5) - 2 : random.Below(2000) - 1000)}";
+    }
+
+    [Theory]
+    [InlineData("MGET k k k k k k k k", 8)]
+    [InlineData("HMGET h f f f f f f f f", 8)]
+    [InlineData("HEXISTS h f", 0)]
+    public void A_view_holds_one_large_value_at_a_time(string command, int values)
+    {
+        CountingView view = ReadLargeValues(command, maxReplyBytes: 10 * Page.Length);
+        Assert.Equal((values, Math.Min(1, values)), (view.Values, view.MaxHeld));
+    }
+
+    [Fact]
+    public void A_view_reads_no_more_values_once_the_reply_has_no_room() =>
+        Assert.Equal(2, ReadLargeValues("MGET k k k k k k k k", maxReplyBytes: Page.Length + Little).Values);
+
+    private CountingView ReadLargeValues(string command, int maxReplyBytes)
+    {
+        _redis.Do("SET", "k", Page);
+        _redis.Do("HSET", "h", "f", Page);
+        var view = new CountingView(_redis.Store);
+        var reader = new StructureReader(view, _redis.Clock, _redis.UnixTime, seed: 1);
+        reader.LimitReplies(maxReplyBytes);
+        reader.Run(database: 0, StructuresHarness.Words(command.Split(' ')), new ReplyWriter(new ByteWriter()));
+        return view;
+    }
+
     private void AssertSameCost(string small, string large)
     {
         _redis.Do(small);
@@ -221,5 +282,41 @@ public sealed class LargeValueCostTests
         (moved, allocated) = (_redis.Store.BytesMoved - moved, GC.GetAllocatedBytesForCurrentThread() - allocated);
         Assert.DoesNotMatch("^-", reply);
         return (moved, allocated);
+    }
+
+    // Counts the large values that are read, and the most that were held at a time.
+    private sealed class CountingView(IStoreReader store) : IReadView
+    {
+        private int _held;
+
+        public int Values { get; private set; }
+
+        public int MaxHeld { get; private set; }
+
+        public LogIndex AppliedIndex => default;
+
+        public IStoreReader Flushed => store;
+
+        public bool TryGet(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+        {
+            bool isThere = store.TryGet(key, out value);
+            if (value.Length >= Page.Length) { (Values, MaxHeld) = (Values + 1, Math.Max(MaxHeld, ++_held)); }
+            return isThere;
+        }
+
+        public bool TryGetHead(ReadOnlySpan<byte> key, out ValueHead head) => store.TryGetHead(key, out head);
+
+        public bool TryGetFirst(
+            ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from,
+            out ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value) =>
+            store.TryGetFirst(prefix, from, out key, out value);
+
+        public ICursor OpenCursor(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper) => store.OpenCursor(lower, upper);
+
+        public void ReleaseValues() => _held = 0;
+
+        public void Dispose()
+        {
+        }
     }
 }

@@ -51,6 +51,18 @@ public sealed class ClusterWidePubSubTests
     }
 
     [Fact]
+    public async Task A_subscription_that_ends_at_once_is_not_written()
+    {
+        RespClient client = _cluster.Connect(0);
+        await client.Do("SUBSCRIBE kept");
+        int before = _cluster.Shards[0].Proposals;
+        await client.DoTogether("SUBSCRIBE brief", "UNSUBSCRIBE brief");
+        Assert.Equal(before, _cluster.Shards[0].Proposals);
+        await client.DoTogether("SUBSCRIBE again", "UNSUBSCRIBE again", "SUBSCRIBE again");
+        Assert.Equal("*4 $5 brief :0 $5 again :1", await _cluster.Connect(1).Do("PUBSUB NUMSUB brief again"));
+    }
+
+    [Fact]
     public async Task Subscriptions_of_one_pipeline_share_a_write_and_the_next_command_sees_them()
     {
         RespClient client = _cluster.Connect(0);

@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Redis.Door;
 using Quorate.Redis.Machine;
 using Xunit;
@@ -20,4 +21,20 @@ public sealed class DoorVerbsTests
     public async Task A_member_is_a_master_already_and_follows_no_other_server(string command) => Assert.Matches(
         @"^\+OK -ERR replication is managed by the cluster",
         await new DoorCluster().Connect(0).DoTogether($"{command} no one", $"{command} host 6379"));
+
+    [Fact]
+    public void A_command_is_found_in_either_case_and_by_no_other_bytes()
+    {
+        foreach (CommandSpec spec in CommandTable.All)
+        {
+            byte[] name = Encoding.ASCII.GetBytes(spec.Name.ToUpperInvariant());
+            Assert.Same(spec, CommandTable.Find(name));
+            Assert.Null(CommandTable.Find([0, .. name]));
+            for (int last = 0; last <= byte.MaxValue; last++)
+            {
+                name[^1] = (byte)last;
+                Assert.Equal(Ascii.EqualsIgnoreCase(name, spec.Name), CommandTable.Find(name) == spec);
+            }
+        }
+    }
 }

@@ -21,6 +21,8 @@ public sealed class MixedPipelineTests
     [InlineData("HINCRBY cart apples 1", "HGETALL cart")]
     [InlineData("ZINCRBY board 1 ann", "ZRANGE board 0 9")]
     [InlineData("INCR number", "GET number")]
+    [InlineData("INCR number", "RANDOMKEY")]
+    [InlineData("INCR number", "PUBSUB NUMSUB news")]
     [InlineData("LPUSH jobs job", "BRPOP jobs 0")]
     [InlineData("XADD events * a b", "XREADGROUP GROUP all one STREAMS events >")]
     [InlineData("XADD events * a b", "XREADGROUP GROUP all one BLOCK 0 STREAMS events >")]
@@ -116,6 +118,7 @@ public sealed class MixedPipelineTests
         [
             "INCR {0}n", "GET {0}n", "RPUSH {0}q x", "LRANGE {0}q 0 -1", "BLPOP {0}q 0.001", "SINTERCARD 1 {0}set",
             "HGETALL {0}n", "MULTI;INCR {0}n;LRANGE {0}q 0 -1;BLPOP {0}q 0;EXEC", "BLMOVE {0}q {{a}}q LEFT LEFT 0.001",
+            "PUBSUB NUMSUB news",
         ];
         (RespClient pipelined, RespClient single) = (await StartAsync(), await StartAsync());
         var random = new Prng(7);

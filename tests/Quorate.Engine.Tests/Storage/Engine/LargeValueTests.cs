@@ -57,6 +57,30 @@ public sealed class LargeValueTests
         Assert.InRange(engine.DiskBytes / live, 1, 1.25);
     }
 
+    // A view that holds many blocks copies all further values.
+    [Fact]
+    public void A_view_that_releases_its_values_copies_none()
+    {
+        const int Count = 200;
+        using StorageEngine engine = Open();
+        Fill(engine, Count);
+        byte[][] keys = [.. Enumerable.Range(0, Count).Select(Key)];
+        using IReadView view = engine.OpenReadView();
+        ReadAll(); // This fills the cache.
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        ReadAll();
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, Count * ValueBytes / 4);
+
+        void ReadAll()
+        {
+            foreach (byte[] key in keys)
+            {
+                Assert.True(view.TryGet(key, out ReadOnlySpan<byte> value) && value.Length == ValueBytes);
+                view.ReleaseValues();
+            }
+        }
+    }
+
     [Fact]
     public void No_value_is_separated_below_the_feature_level()
     {
