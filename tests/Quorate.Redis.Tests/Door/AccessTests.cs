@@ -29,7 +29,7 @@ public sealed class AccessTests
         Assert.True(client.Session.TryBeginBatch());
         client.Session.Runner.Accept(await client.Session.Runner.ProposeFirstAsync());
         await new RespClient(_second).Do("CONFIG SET requirepass secret");
-        await _first.RefreshAsync();
+        await _first.Configuration.RefreshAsync();
         Assert.Null(client.Session.User);
 
         Assert.Equal("+OK", await client.DoTogether());
@@ -50,7 +50,7 @@ public sealed class AccessTests
         Assert.Equal("$1 1", await newcomer.Do("GET a"));
         Assert.Equal("$1 1", await before.Do("GET a")); // As in Redis.
 
-        await _second.RefreshAsync();
+        await _second.Configuration.RefreshAsync();
         var stranger = new RespClient(_second);
         Assert.Equal("-NOAUTH Authentication required.", await stranger.Do("PING"));
         Assert.StartsWith("-NOAUTH HELLO must be called with the client already authenticated", await stranger.Do("HELLO 3"), StringComparison.Ordinal);

@@ -191,7 +191,7 @@ public sealed class ClusterWideClientTests
     public async Task A_member_that_is_behind_cannot_reach_other_clients_for_a_user_without_the_right(string change)
     {
         RespClient victim = _cluster.Connect(1);
-        await _cluster.Members[2].Door.RefreshAsync();
+        await _cluster.Members[2].Door.Configuration.RefreshAsync();
         _cluster.Members[2].IsDead = true; // It does not hear of the change, and its own calls still arrive.
         await _cluster.Connect(0).Do(change);
         await _cluster.Connect(2).Do($"CLIENT KILL ID {victim.Session.Id}");

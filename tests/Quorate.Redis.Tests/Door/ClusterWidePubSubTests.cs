@@ -136,7 +136,7 @@ public sealed class ClusterWidePubSubTests
 
         _cluster.Members[0].IsDead = true;
         _cluster.Pass(seconds: 1);
-        _cluster.Members[2].Door.Deliver();
+        _cluster.Members[2].Door.Delivery.Deliver();
         Assert.True(subscriber.IsCut);
         subscriber = _cluster.Connect(2);
         await subscriber.Do("SSUBSCRIBE a");
@@ -158,11 +158,11 @@ public sealed class ClusterWidePubSubTests
         Assert.Equal("*3 $8 smessage $1 a $1 1", await subscriber.DoTogether());
 
         _cluster.Level = FeatureLevel.FifthRelease;
-        _cluster.Members[2].Door.Missed(second);
+        _cluster.Members[2].Door.Delivery.Missed(second);
         RespClient later = _cluster.Connect(2);
         await later.Do("SSUBSCRIBE a");
-        _cluster.Members[2].Door.Missed(second);
-        _cluster.Members[2].Door.Deliver();
+        _cluster.Members[2].Door.Delivery.Missed(second);
+        _cluster.Members[2].Door.Delivery.Deliver();
         Assert.Equal((true, false), (subscriber.IsCut, later.IsCut));
     }
 

@@ -39,7 +39,7 @@ public sealed class DeliveryTests
         var subscriber = new RespClient(_door);
         await subscriber.Do("SUBSCRIBE news");
         _ = new FakeNode(RedisKind.WithListeners(_ => _listeners.Of(new(shard)))); // It opens a machine.
-        _door.Deliver();
+        _door.Delivery.Deliver();
         Assert.Equal(isCut, subscriber.IsCut);
     }
 

@@ -54,7 +54,7 @@ public sealed class MovingListenerTests
         Apply(_old, entry: 7, "news 1");
         Apply(_new, entry: 7, "news 1", "news 2");
         BeginMove();
-        if (reason == "snapshot") { _new.Missed(First); }
+        if (reason == "snapshot") { _new.Delivery.Missed(First); }
         for (int i = 0; reason == "too old" && i <= MessageHistory.KeptTicks; i++) { _new.History.Tick(); }
         Apply(_new, entry: 8, reason == "too large" ? "news " + new string('x', 17 * 1024 * 1024) : "news 3");
         Assert.Null(await MoveAsync());
@@ -102,7 +102,7 @@ public sealed class MovingListenerTests
         door.Reaches(First, new(entry), EmptyStore.Instance);
         foreach (string[] words in messages.Select(static message => message.Split(' ')))
         {
-            door.Published(
+            door.Delivery.Published(
                 Encoding.ASCII.GetBytes(words[0]), Encoding.ASCII.GetBytes(words[1]), words[0] == "slot", First);
         }
     }

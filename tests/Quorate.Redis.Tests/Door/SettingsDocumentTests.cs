@@ -83,7 +83,7 @@ public sealed class SettingsDocumentTests
     {
         RespClient client = Connect();
         await client.Do("CONFIG SET maxmemory 1gb");
-        KeyUses uses = client.Session.Keyspace.Uses!;
+        KeyUses uses = client.Session.Keyspace.Configuration.Uses!;
         long untouched = Worth();
         await client.DoTogether(["CLIENT NO-TOUCH ON", .. read]);
         Assert.Equal(untouched, Worth());

@@ -13,33 +13,21 @@ namespace Quorate.Redis.Door;
 /// <remarks>Thread-safe. Its shards report their changes in parallel, through <see cref="ShardListeners"/>.</remarks>
 internal sealed class RedisKeyspace : KeyspaceHandle
 {
-    private const int MostRefreshes = 60;
     private const int LooksAfterRenewal = 10;
-    private const int MaxQueuedMessageBytes = 1024 * 1024; // A larger message is sent at once, which saves a copy.
-    private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(20);
 
     private readonly SemaphoreSlim _largeReads = LargeCommandTurn.NewLine();
     private readonly ShardListeners _listeners;
     private readonly Lock _attaching = new();
-    private readonly Lock _settingsGate = new();
     private ShardId _attached;
-    private (ShardId Shard, ulong Index) _configured;
     private volatile Keyspace? _known; // As the node's list has it.
     private volatile Keyspace? _sharded;
-    private readonly ConcurrentQueue<Message> _messages = new();
-    private readonly Lock _delivery = new();
-    private Action? _deliverAside;
-    private int _isScheduled;
-    private volatile EventChoice _events = EventChoice.None;
     private long _lastSession;
     private HashSet<ShardId> _away = []; // Groups, when it was looked last.
     private volatile Task<PlacementReport?> _placements = Task.FromResult<PlacementReport?>(null);
     private long _placementsAsked = -1000;
-    private volatile bool _hasLooked;
     private volatile bool _hasLeft;
     private volatile bool _wasMissing;
-    private volatile bool _hasOldMessages; // Whether a subscriber may have had a message from outside the first shard.
     private volatile int _looksAfterRenewal;
 
     /// <param name="node">The node.</param>
@@ -51,6 +39,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         : base(new(node, RedisServer.DoorName) { IsRepeatable = CommandQuery.OnlyReads }, name, kind, scheduler)
     {
         _listeners = listeners;
+        (Configuration, Delivery) = (new(this), new(this));
         Time = node.Time;
         (Counters, Pause) = (new(Time), new(Time));
         Driver = new TransactionDriver(node, Scheduler);
@@ -74,6 +63,15 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         Subscriptions = new SubscriptionRegistry(this);
         Channels = new Channels(Subscriptions.NoteChange);
     }
+
+    /// <summary>The settings and users, as this member has last read them.</summary>
+    public KeyspaceConfiguration Configuration { get; }
+
+    /// <summary>Sends messages and invalidations to this member's clients.</summary>
+    public MessageDelivery Delivery { get; }
+
+    /// <summary>The keyspace's first shard, as of the last <see cref="TryFind"/>.</summary>
+    public ShardId Attached => _attached;
 
     /// <summary>Clients that are connected, by their ids.</summary>
     public ConcurrentDictionary<long, RedisSession> Sessions { get; } = new();
@@ -117,12 +115,6 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <summary>How commands across slots copy large collections.</summary>
     public StagingOptions Staging { get; set; } = new();
 
-    /// <summary>The setting <c>command-memory-limit</c>.</summary>
-    public long CommandMemoryLimit { get; private set; } = Settings.ReadCommandMemoryLimit(EmptyStore.Instance);
-
-    /// <summary>True if the keyspace is a cache that evicts keys.</summary>
-    public bool Evicts { get; private set; }
-
     /// <summary>Who waits for a key.</summary>
     public BlockedClients Blocked { get; }
 
@@ -156,9 +148,6 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     /// <summary>Orders the messages of all shards.</summary>
     public MessageOrder Messages { get; }
 
-    /// <summary>The setting <c>notify-keyspace-events</c>.</summary>
-    public EventChoice Events => _events;
-
     /// <summary>Returns the advertised address of this member's first port with a scheme, if it has one.</summary>
     public Func<string, (string Host, int Port)?> AddressOf { get; init; } = static _ => null;
 
@@ -182,9 +171,6 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     /// <summary>Reports flushes to <see cref="Tracking"/>.</summary>
     public ShardFlushes Flushes { get; }
-
-    /// <summary>Use of keys, if this is a cache; else null.</summary>
-    public KeyUses? Uses { get; private set; }
 
     /// <summary>Makes room, if this is a cache.</summary>
     public CacheEvictor Evictor { get; }
@@ -221,10 +207,10 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     /// <inheritdoc cref="IChangeListener.IsListening"/>
     public bool IsListening =>
-        Blocked.HasAny || HasSubscribers || Tracking.HasAny || Uses is not null || ChangeSenders.HasAny;
+        Blocked.HasAny || HasSubscribers || Tracking.HasAny || Configuration.Uses is not null || ChangeSenders.HasAny;
 
     /// <inheritdoc cref="IChangeListener.WantsNewKeys"/>
-    public bool WantsNewKeys => (_events.Kinds & EventKind.New) != 0 && HasSubscribers;
+    public bool WantsNewKeys => (Configuration.Events.Kinds & EventKind.New) != 0 && HasSubscribers;
 
     /// <summary>
     /// The keyspace if it is sharded, or else null. It is as recent as the last <see cref="TryFind"/> or the last split
@@ -252,7 +238,8 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public bool ReportsWrites()
     {
         const EventKind Others = EventKind.Expired | EventKind.Evicted | EventKind.Miss;
-        if ((_events.Kinds & ~Others) == 0 || _events is { ByKey: false, ByEvent: false }) { return false; }
+        EventChoice events = Configuration.Events;
+        if ((events.Kinds & ~Others) == 0 || events is { ByKey: false, ByEvent: false }) { return false; }
         using IReadView? view = ShardClient.OpenNow(_attached);
         try
         {
@@ -386,7 +373,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
         if (sharded.Splitting is { } split && Node.HoldersOf(split.Child.Shard).Contains(Node.Node)) { away.Remove(split.Child.Shard); } // It may come and go between two looks.
         _away = away;
-        if (hasLost) { InvalidateAll(); }
+        if (hasLost) { Delivery.InvalidateAll(); }
     }
 
     private void SendClientsOn()
@@ -430,9 +417,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         if (!areOthers) { return; }
 
         // The new shard may have applied entries before this member knew of it.
-        InvalidateAll();
+        Delivery.InvalidateAll();
         ChangeSenders.BreakAll();
-        if (!Messages.IsOn) { DisconnectSubscribers(); }
+        if (!Messages.IsOn) { Delivery.DisconnectSubscribers(); }
     }
 
     // After a deletion the name may be given to another shard.
@@ -444,35 +431,14 @@ internal sealed class RedisKeyspace : KeyspaceHandle
             if (_attached != default) { Access.Forget(); }
             if (_attached != default || _wasMissing)
             {
-                DisconnectSubscribers();
-                InvalidateAll();
+                Delivery.DisconnectSubscribers();
+                Delivery.InvalidateAll();
             }
 
             _attached = shard;
         }
 
-        Configured();
-    }
-
-    /// <summary>Reads the settings and users again. If no password is required, the newcomers are admitted.</summary>
-    public async ValueTask RefreshAsync()
-    {
-        SessionAccess[] newcomers =
-            [.. Sessions.Values.Select(static session => session.Access).Where(static one => one.IsNew)];
-        if (!await TryRefreshAsync(ReadLevel.Linearizable).ConfigureAwait(false) || !Exists) { return; }
-        foreach (SessionAccess newcomer in newcomers.Where(static one => one.User is not null)) { newcomer.Confirm(); }
-    }
-
-    /// <summary>Keeps the clients that are connected now logged in, before a command that may set a password.</summary>
-    public ValueTask AdmitNewcomersAsync(CommandSpec spec, Arguments words) =>
-        Access.AdmitsNewcomers && AccessGate.MaySetPassword(spec, words) ? RefreshEverywhereAsync() : default;
-
-    /// <summary>Has all members read them again, so that a confirmed change is in effect everywhere.</summary>
-    public async ValueTask RefreshEverywhereAsync()
-    {
-        Task others = Members.AskAllAsync(_ => new(this, QueryCode.Refresh, body: default));
-        await RefreshAsync().ConfigureAwait(false);
-        await others.ConfigureAwait(false);
+        Configuration.Configured();
     }
 
     /// <summary>Renews this member's subscriptions and feeds. To be called once a second.</summary>
@@ -486,65 +452,6 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         History.Tick();
     }
 
-    /// <summary>Reads them as this node has them, which takes no time, if they were never read before.</summary>
-    public async ValueTask LookAsync()
-    {
-        if (!_hasLooked && TryFind(out _, out _)) { _hasLooked = await TryRefreshAsync(ReadLevel.Local).ConfigureAwait(false); }
-    }
-
-    /// <summary>Reads the settings and users. Returns false if the first shard gives no view.</summary>
-    public async Task<bool> TryRefreshAsync(ReadLevel level)
-    {
-        if (!TryFind(out ShardId shard, out _)) { return true; }
-        ReadResult read = await Node.ReadAsync(shard, level).ConfigureAwait(false);
-        if (read.View is not { } view) { return false; }
-        using (view)
-        {
-            Configure(shard, view);
-            Access.Renew(new StructureReader(view, read.Clock, unixTime: 0, seed: 0));
-        }
-
-        Subscriptions.Refresh();
-        return true;
-    }
-
-    // Refreshes run concurrently, and an older view must not overwrite the settings of a newer one.
-    private void Configure(ShardId shard, IReadView view)
-    {
-        lock (_settingsGate)
-        {
-            if (shard == _configured.Shard && view.AppliedIndex.Value < _configured.Index) { return; }
-            _configured = (shard, view.AppliedIndex.Value);
-            _events = Settings.ReadEvents(view);
-            Tracking.Configure((int)Math.Min(int.MaxValue, long.Parse(Settings.Read(view, Settings.TrackedKeys), System.Globalization.CultureInfo.InvariantCulture)));
-            Uses = MemoryLimit.Read(view) is null ? null : Uses ?? new KeyUses(Scheduler);
-            Evicts = MemoryLimit.Read(view) is { Bytes: > 0, Policy: not EvictionPolicy.NoEviction };
-            CommandMemoryLimit = Settings.ReadCommandMemoryLimit(view);
-            Latency.Configure(Settings.Read(view, Settings.LatencyThreshold));
-            SlowLog.Configure(Settings.Read(view, Settings.SlowerThan), Settings.Read(view, Settings.SlowLogLength));
-            Access.Log.Configure(Settings.Read(view, Settings.AccessLogLength));
-            Clients.Configure(view);
-        }
-    }
-
-    /// <summary>Delivers what was published so far. Whoever writes a reply does it first, so that a message comes before the reply of a later command.</summary>
-    public void Deliver()
-    {
-        if (_messages.IsEmpty && !Tracking.HasChanges) { return; }
-        lock (_delivery)
-        {
-            Tracking.Tell();
-            for (int burst = 0; _messages.TryPeek(out Message message); burst--)
-            {
-                if (burst == 0) { burst = _messages.Count; }
-                if (message.Missed is null) { Channels.Write(message.Channel, message.Text, message.IsSharded); }
-                if (burst == 1 || message.Missed is not null) { Channels.Flush(); }
-                message.Missed?.ForEach(static client => client.Cut());
-                _messages.TryDequeue(out _); // Only now: who finds the queue empty may be sure that all is sent.
-            }
-        }
-    }
-
     /// <summary>The addresses of the clients of other members whose <see cref="ScriptQuery"/> runs here.</summary>
     public ConcurrentDictionary<(ShardId Shard, ulong Origin), string> RemoteSenders { get; } = new();
 
@@ -556,25 +463,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         if (Blocked.HasAny) { Blocked.Wake(database, key, name); }
         if (kind == EventKind.Expired) { Counters.CountExpired(); }
         if (kind == EventKind.Evicted) { Counters.CountEvicted(); }
-        else { Uses?.Note(database, key); }
-        Invalidate(key, origin);
+        else { Configuration.Uses?.Note(database, key); }
+        Delivery.Invalidate(key, origin);
         ChangeSenders.Send(shard, database, key, kind, name, origin);
-    }
-
-    /// <summary>Tells the tracking clients that a key has changed.</summary>
-    public void Invalidate(ReadOnlySpan<byte> key, ulong origin)
-    {
-        if (!Tracking.HasAny) { return; }
-        Tracking.Note(key, origin);
-        Schedule();
-    }
-
-    /// <summary>Tells the tracking clients to drop their caches.</summary>
-    public void InvalidateAll()
-    {
-        if (!Tracking.HasAny) { return; }
-        Tracking.NoteAll();
-        Schedule();
     }
 
     /// <inheritdoc cref="IChangeListener.Flushed"/>
@@ -600,54 +491,10 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         if (shard != _attached) { return; }
 
         // A new replica cannot serve the read that refreshes the settings yet.
-        if (History.Reach(shard, entry)) { _events = Settings.ReadEvents(store); }
+        if (History.Reach(shard, entry)) { Configuration.ReadEvents(store); }
         if (!History.IsKept || _hasLeft || !IsElsewhere) { return; }
         _hasLeft = true;
         Scheduler.Begin(SendClientsOn);
-    }
-
-    /// <inheritdoc cref="IChangeListener.Missed"/>
-    public void Missed(ShardId shard)
-    {
-        if (shard == _attached) { History.Clear(); }
-
-        // The entries after a snapshot may be from before an upgrade, and publish their messages again.
-        if (shard == _attached || !Messages.IsOn || _hasOldMessages) { DisconnectSubscribers(); }
-        Feeds.BreakMessages(static _ => true);
-    }
-
-    /// <summary>Disconnects the current subscribers before they get any later message.</summary>
-    public void DisconnectSubscribers()
-    {
-        _hasOldMessages = false;
-        if (!Channels.HasAny) { return; }
-        _messages.Enqueue(new([], [], IsSharded: false, Channels.Find(static (_, _, _) => true)));
-        Schedule();
-    }
-
-    /// <summary>Takes a message that a shard has published.</summary>
-    public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded, ShardId shard)
-    {
-        if (!HasSubscribers) { return; }
-        lock (History.Gate)
-        {
-            if (shard == _attached) { History.Add(channel, message, isSharded); }
-            Publish(channel, message, isSharded, shard);
-        }
-    }
-
-    private void Publish(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded, ShardId shard)
-    {
-        if (message.Length <= MaxQueuedMessageBytes)
-        {
-            Post(shard, channel.ToArray(), message.ToArray(), isSharded);
-            return;
-        }
-
-        Deliver(); // Earlier messages come first.
-        Channels.Deliver(channel, message, isSharded);
-        if (shard != _attached) { _hasOldMessages = true; }
-        Feeds.Publish(shard, channel, message, isSharded);
     }
 
     /// <inheritdoc cref="IChangeListener.Renewed"/>
@@ -656,52 +503,10 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         if (Blocked.HasAny) { Blocked.WakeAll(); }
         _looksAfterRenewal = LooksAfterRenewal;
         ChangeSenders.BreakAll();
-        InvalidateAll();
-        Configured();
-    }
-
-    /// <summary>Queues a message for the subscribers of this member.</summary>
-    public void Enqueue(ShardId shard, byte[] channel, byte[] text, bool isSharded)
-    {
-        _messages.Enqueue(new Message(channel, text, isSharded));
-        if (shard != _attached) { _hasOldMessages = true; }
-        Schedule();
+        Delivery.InvalidateAll();
+        Configuration.Configured();
     }
 
     /// <summary>True if a full disk or the quota has refused writes within the last second, or would now.</summary>
     public bool IsShortOfSpace { get; set; }
-
-    /// <inheritdoc cref="IChangeListener.Configured"/>
-    public void Configured() =>
-        Scheduler.Begin(() => _ = Node.Supervisor.RunAsync("redis-settings", RefreshAsideAsync));
-
-    // A node that just started may have no leader to ask yet.
-    private async Task RefreshAsideAsync()
-    {
-        for (int attempt = 0; attempt < MostRefreshes && !await TryRefreshAsync(ReadLevel.Linearizable).ConfigureAwait(false); attempt++)
-        {
-            await Task.Delay(BetweenRefreshes, Scheduler).ConfigureAwait(false);
-        }
-    }
-
-    private void Post(ShardId shard, byte[] channel, byte[] text, bool isSharded)
-    {
-        if (Channels.HasAny) { Enqueue(shard, channel, text, isSharded); }
-        Feeds.Publish(shard, channel, text, isSharded);
-    }
-
-    private void Schedule()
-    {
-        if (Interlocked.Exchange(ref _isScheduled, 1) == 0) { Scheduler.Begin(_deliverAside ??= DeliverAside); }
-    }
-
-    private void DeliverAside()
-    {
-        Interlocked.Exchange(ref _isScheduled, 0); // Before it looks: what comes from now on has a turn of its own.
-        Deliver();
-    }
-
-    // An item with Missed is a gap, at which those clients are disconnected.
-    private readonly record struct Message(
-        byte[] Channel, byte[] Text, bool IsSharded, List<RedisSession>? Missed = null);
 }

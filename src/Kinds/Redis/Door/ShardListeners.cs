@@ -64,7 +64,7 @@ public sealed class ShardListeners
             if (_to is not { } keyspace) { return; }
             keyspace.Changed(database, key, kind, name, shard, _origin);
             if (_outbox.Version > 0 || _skipsEvents || !keyspace.HasSubscribers) { return; }
-            keyspace.Events.Publish(this, database, key, kind, name);
+            keyspace.Configuration.Events.Publish(this, database, key, kind, name);
         }
 
         public void OutboxChanged(OutboxHead head)
@@ -97,7 +97,7 @@ public sealed class ShardListeners
 
         public void Missed()
         {
-            if (_wasOpened) { _to?.Missed(shard); }
+            if (_wasOpened) { _to?.Delivery.Missed(shard); }
             _wasOpened = true;
         }
 
@@ -108,7 +108,7 @@ public sealed class ShardListeners
         public void Flushed(int database) => _to?.Flushed(database, shard);
 
         public void Published(ReadOnlySpan<byte> channel, ReadOnlySpan<byte> message, bool isSharded) =>
-            _to?.Published(channel, message, isSharded, shard);
+            _to?.Delivery.Published(channel, message, isSharded, shard);
 
         public void Runs(int database, CommandSpec spec, Arguments words)
         {
@@ -128,7 +128,7 @@ public sealed class ShardListeners
 
         public void Renewed() => _to?.Renewed();
 
-        public void Configured() => _to?.Configured();
+        public void Configured() => _to?.Configuration.Configured();
 
         public void Denied(string user, IReadOnlyList<AccessDenial> denials)
         {

@@ -112,7 +112,7 @@ internal sealed class LogRoute(RedisSession session, ByteWriter replies) : IInli
             session.Batch.Commands.Skip(applied.Count);
 
             // These replies go out now: they may be large, and the client needs them even if the rest fails.
-            _keyspace.Deliver();
+            _keyspace.Delivery.Deliver();
             session.Replies.PassOn();
             await session.Output.FlushAsync().ConfigureAwait(false);
         }

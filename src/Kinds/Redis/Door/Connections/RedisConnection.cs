@@ -31,7 +31,7 @@ internal static class RedisConnection
         ConnectionContext connection, RedisKeyspace keyspace, bool isCluster, RespLimits limits, BacklogBudget budget,
         ReadOnlyMemory<byte> known, CancellationToken stops)
     {
-        await keyspace.LookAsync().ConfigureAwait(false);
+        await keyspace.Configuration.LookAsync().ConfigureAwait(false);
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(stops);
         using var gone = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, ends.Token);
         IInlineSocket? socket = connection.Features.Get<IInlineSocket>();

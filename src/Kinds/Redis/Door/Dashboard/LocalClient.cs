@@ -39,7 +39,7 @@ internal sealed class LocalClient : IDisposable
         RedisKeyspace keyspace, DashboardRequest request, int database,
         Func<LocalClient, ValueTask<DashboardAnswer>> use)
     {
-        await keyspace.LookAsync().ConfigureAwait(false);
+        await keyspace.Configuration.LookAsync().ConfigureAwait(false);
         using var client = new LocalClient(keyspace, request);
         try
         {

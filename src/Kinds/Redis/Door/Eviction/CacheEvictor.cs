@@ -95,7 +95,7 @@ internal sealed class CacheEvictor(RedisKeyspace keyspace)
             foreach (EvictionCandidate one in reader.Sample(Samples, Eviction.NeedsEnd(limit.Policy))) { some[(one.Database, Convert.ToBase64String(one.Key))] = one; }
         }
 
-        KeyUses uses = keyspace.Uses ?? new KeyUses(keyspace.Scheduler);
+        KeyUses uses = keyspace.Configuration.Uses ?? new KeyUses(keyspace.Scheduler);
         int count = Math.Clamp(some.Count / 4, 1, keyspace.Budgets.ChosenEvictions);
         return [.. some.Values.OrderBy(one => uses.WorthOf(one, limit.Policy)).Take(count)];
     }

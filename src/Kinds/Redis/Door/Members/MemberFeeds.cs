@@ -155,7 +155,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
             {
                 (var shard, bool isSharded) = (new ShardId(reader.VarUInt()), reader.Bool());
                 (byte[] channel, byte[] text) = (reader.Bytes().ToArray(), reader.Bytes().ToArray());
-                if (keyspace.IsRemote(shard)) { keyspace.Enqueue(shard, channel, text, isSharded); }
+                if (keyspace.IsRemote(shard)) { keyspace.Delivery.Enqueue(shard, channel, text, isSharded); }
             }
             else if (kind == Item.Invalidation)
             {
@@ -234,7 +234,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
 
             // A new source may lag, and repeat messages long before the last member has answered or timed out.
             bool hasChanged = before is not null && _sources.Except(before).Any();
-            if (hasChanged) { keyspace.DisconnectSubscribers(); }
+            if (hasChanged) { keyspace.Delivery.DisconnectSubscribers(); }
             var answers = await keyspace.Members.AskAllAsync(member =>
             {
                 var request = new ByteWriter();
@@ -243,7 +243,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
                 return new(keyspace, QueryCode.Subscribe, request.WrittenMemory);
             }).ConfigureAwait(false);
             _reachable = [.. answers.Select(static answer => answer.Member)];
-            if (hasChanged) { keyspace.DisconnectSubscribers(); } // The old source has sent until now.
+            if (hasChanged) { keyspace.Delivery.DisconnectSubscribers(); } // The old source has sent until now.
             if (_reachable.SetEquals(reachable)) { return; }
         }
     }

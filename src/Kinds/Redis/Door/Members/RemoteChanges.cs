@@ -61,7 +61,7 @@ internal sealed class RemoteChanges
 
         if (!_hasAll) { return; }
         if (name.IsEmpty) { _keyspace.Flushes.Note(shard); }
-        else { _keyspace.Invalidate(key, origin); }
+        else { _keyspace.Delivery.Invalidate(key, origin); }
     }
 
     private async Task<bool> RequestAsync()
@@ -82,7 +82,7 @@ internal sealed class RemoteChanges
         _isComplete = isComplete;
         if (continues || calls.Length == 0) { return true; }
         _keyspace.Blocked.WakeAll();
-        if (hadAll) { _keyspace.InvalidateAll(); }
+        if (hadAll) { _keyspace.Delivery.InvalidateAll(); }
         return isComplete;
     }
 

@@ -80,7 +80,7 @@ internal sealed class MessageOrder(RedisKeyspace keyspace, ShardListeners listen
         foreach (ShardId shard in sharded.Shards)
         {
             OutboxHead head = keyspace.OutboxOf(shard);
-            if (head.Last > head.Trimmed || head.Events != keyspace.Events) { RelayOf(shard).Tick(); }
+            if (head.Last > head.Trimmed || head.Events != keyspace.Configuration.Events) { RelayOf(shard).Tick(); }
         }
     }
 

@@ -70,13 +70,14 @@ internal sealed class OutboxRelay
         {
             // The settings are read second, so that the version refuses a choice that a later one has overtaken.
             var page = await ReadAsync((_delivered.Epoch, ulong.MaxValue)).ConfigureAwait(false);
-            if (!page.IsDone || !await _keyspace.TryRefreshAsync(ReadLevel.Linearizable).ConfigureAwait(false))
+            if (!page.IsDone
+                || !await _keyspace.Configuration.TryRefreshAsync(ReadLevel.Linearizable).ConfigureAwait(false))
             {
                 break;
             }
 
-            if (page.Value.Head.Events == _keyspace.Events) { return page.Value.Slots; }
-            byte[] command = OutboxFormat.ConfigureCommand(page.Value.Head, _keyspace.Events);
+            if (page.Value.Head.Events == _keyspace.Configuration.Events) { return page.Value.Slots; }
+            byte[] command = OutboxFormat.ConfigureCommand(page.Value.Head, _keyspace.Configuration.Events);
             await TryProposeAsync(_shard, command).ConfigureAwait(false);
         }
 
@@ -93,7 +94,7 @@ internal sealed class OutboxRelay
     private async Task<bool> KeepUpAsync()
     {
         OutboxHead head = _keyspace.OutboxOf(_shard);
-        if (head.Events != _keyspace.Events) { await ConfigureAsync().ConfigureAwait(false); }
+        if (head.Events != _keyspace.Configuration.Events) { await ConfigureAsync().ConfigureAwait(false); }
         return head.Last == head.Trimmed || (await TryRelayAsync().ConfigureAwait(false)
             && await TryProposeAsync(_shard, OutboxFormat.TrimCommand(_delivered)).ConfigureAwait(false));
     }

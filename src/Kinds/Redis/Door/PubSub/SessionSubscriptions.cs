@@ -119,7 +119,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
         if (!HasAny || _suspendedAt is not null) { return; }
         lock (_keyspace.History.Gate)
         {
-            _keyspace.Deliver();
+            _keyspace.Delivery.Deliver();
             foreach ((ChannelKind kind, string name) in All) { Channels.Remove(kind, name, session); }
             _suspendedAt = _keyspace.History.Position;
         }
@@ -157,7 +157,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
         foreach ((ChannelKind kind, string name) in All) { own.Add(kind, name, session); }
         lock (_keyspace.History.Gate)
         {
-            _keyspace.Deliver();
+            _keyspace.Delivery.Deliver();
             bool mayHear = All.All(one => session.Access.MayHear(one.Kind, one.Name));
             if (!mayHear || !_keyspace.History.TryReplay(position, own)) { return false; }
             BeginToListen();

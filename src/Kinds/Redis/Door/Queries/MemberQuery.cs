@@ -21,11 +21,11 @@ internal sealed class MemberQuery(RedisKeyspace keyspace, QueryCode code, ReadOn
     /// <inheritdoc/>
     public override async ValueTask<QueryResult<ReadOnlyMemory<byte>>> RunAsync(QuerySource source)
     {
-        await keyspace.LookAsync().ConfigureAwait(false);
+        await keyspace.Configuration.LookAsync().ConfigureAwait(false);
         switch (code)
         {
             case QueryCode.Refresh:
-                await keyspace.RefreshAsync().ConfigureAwait(false);
+                await keyspace.Configuration.RefreshAsync().ConfigureAwait(false);
                 return Done(default);
             case QueryCode.PublishAddress:
                 await keyspace.TryPublishAddressAsync().ConfigureAwait(false);

@@ -97,7 +97,7 @@ internal sealed class WaitQuery(
     // A waiting command carries the permissions from its start, so the first shard must confirm each attempt.
     private async ValueTask<QueryResult<ReadOnlyMemory<byte>>?> RefusalAsync(CommandSpec spec)
     {
-        await keyspace.LookAsync().ConfigureAwait(false);
+        await keyspace.Configuration.LookAsync().ConfigureAwait(false);
         (string name, ulong made) = CommandBatch.SenderOf(command.Span);
         if (name == AccessUser.Default && keyspace.Access.IsOpen) { return null; }
         if (!keyspace.TryFind(out ShardId first, out _)) { return Declined; }

@@ -410,7 +410,7 @@ internal sealed class RedisSession
     /// <summary>Passes the replies that were written to the output, unless the client wants none.</summary>
     public void Send()
     {
-        Keyspace.Deliver(); // What was published before this reply comes before it.
+        Keyspace.Delivery.Deliver(); // What was published before this reply comes before it.
         if (_bytes.Written is [(byte)'-', .. var error]) { BatchStatistics.CountError(Keyspace, error); }
         bool isSkipped = Skipped > 0;
         if (isSkipped) { Skipped--; }
@@ -535,11 +535,11 @@ internal sealed class RedisSession
             return;
         }
 
-        await Keyspace.AdmitNewcomersAsync(spec, words).ConfigureAwait(false);
+        await Keyspace.Configuration.AdmitNewcomersAsync(spec, words).ConfigureAwait(false);
         Batch.Add(spec, words, isWriting: !spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
         _isChoosingEvents = spec.HasAny(CommandTraits.ChangesSettings) && words.Has("notify-keyspace-events"u8);
         bool configures = spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers);
-        await FinishAsync(configures ? Keyspace.RefreshEverywhereAsync : null).ConfigureAwait(false);
+        await FinishAsync(configures ? Keyspace.Configuration.RefreshEverywhereAsync : null).ConfigureAwait(false);
     }
 
     // The wait is bounded: a subscriber that never reads must reach the limit and be disconnected.

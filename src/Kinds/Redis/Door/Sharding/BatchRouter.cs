@@ -122,7 +122,7 @@ internal sealed class BatchRouter(RedisSession session)
         // A cache that evicts keys scatters the writes that can be divided by key.
         if (slot == CommandSlot.Several)
         {
-            return spec.IsReadOnly || !session.Keyspace.Evicts ? Route.CrossSlot : Route.Scatter;
+            return spec.IsReadOnly || !session.Keyspace.Configuration.Evicts ? Route.CrossSlot : Route.Scatter;
         }
 
         // SCAN needs no single moment, and a script that only some shards have loaded does no harm.

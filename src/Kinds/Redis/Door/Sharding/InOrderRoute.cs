@@ -69,7 +69,7 @@ internal sealed class InOrderRoute(RedisSession session, ReplyWriter reply)
     {
         BatchStatistics.CountFailures(session, reply.Bytes.Written);
         if (reply.Bytes.Written is [(byte)'-', .. var error]) { BatchStatistics.CountError(_keyspace, error); }
-        _keyspace.Deliver();
+        _keyspace.Delivery.Deliver();
         _replies.PassOn();
         if (session.Output.MustFlush) { await session.Output.FlushAsync().ConfigureAwait(false); }
         return !session.IsClosing;

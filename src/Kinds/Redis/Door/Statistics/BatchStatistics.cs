@@ -33,7 +33,7 @@ internal static class BatchStatistics
     /// <summary>In a cache, protects the keys that commands read from eviction.</summary>
     public static void NoteUses(RedisSession session, CommandBatch batch)
     {
-        if (session.Keyspace.Uses is { } uses) { NoteUses(session, batch, uses); }
+        if (session.Keyspace.Configuration.Uses is { } uses) { NoteUses(session, batch, uses); }
     }
 
     /// <summary>Records a command that ran outside a batch.</summary>

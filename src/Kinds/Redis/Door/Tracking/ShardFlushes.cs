@@ -39,6 +39,6 @@ internal sealed class ShardFlushes(RedisKeyspace keyspace)
     private void End()
     {
         _awaited = null;
-        keyspace.InvalidateAll();
+        keyspace.Delivery.InvalidateAll();
     }
 }

@@ -328,7 +328,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
 
     private Draft NewDraft(ShardSources sources, ulong seed) => new(sources, new(
         keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds(), seed, keyspace.Node.Level, Allowance,
-        keyspace.CommandMemoryLimit)
+        keyspace.Configuration.CommandMemoryLimit)
     {
         Copies = _copies,
         ConsumerPolls = keyspace.ConsumerPolls,

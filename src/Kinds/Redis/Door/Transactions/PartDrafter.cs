@@ -59,7 +59,7 @@ internal sealed class PartDrafter
     /// <exception cref="PartRefusedException">A shard is unavailable or full, or the member lacks memory.</exception>
     public async ValueTask<ImmutableArray<ShardPlan>> PlanAsync()
     {
-        await _keyspace.LookAsync().ConfigureAwait(false);
+        await _keyspace.Configuration.LookAsync().ConfigureAwait(false);
         for (long allowance = CrossSlotJob.FreeBytes; ; await WaitForMemoryAsync(allowance).ConfigureAwait(false))
         {
             _lacksMemory = false;

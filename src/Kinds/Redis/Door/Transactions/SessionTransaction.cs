@@ -288,7 +288,8 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
 
         foreach (Arguments words in transaction.ChangesSettings ? batch.First(batch.Count) : [])
         {
-            await _keyspace.AdmitNewcomersAsync(CommandTable.Resolve(words)!, words).ConfigureAwait(false);
+            await _keyspace.Configuration.AdmitNewcomersAsync(CommandTable.Resolve(words)!, words)
+                .ConfigureAwait(false);
         }
 
         session.Audit.BeginTransaction(batch);
@@ -302,7 +303,11 @@ internal sealed class SessionTransaction(RedisSession session, ReplyWriter reply
         }
 
         session.Audit.EndTransaction(_bytes.Written);
-        if (transaction.ChangesSettings) { await _keyspace.RefreshEverywhereAsync().ConfigureAwait(false); }
+        if (transaction.ChangesSettings)
+        {
+            await _keyspace.Configuration.RefreshEverywhereAsync().ConfigureAwait(false);
+        }
+
         if (transaction.Verbs.Count > 0 && !session.IsClosing &&
             _bytes.Written[0] == (byte)'*' && !_bytes.Written.StartsWith("*-1"u8))
         {
