@@ -36,6 +36,9 @@ public static partial class FeatureLevel
     /// <summary>A transaction's part can run across slots as a draft.</summary>
     public const int DraftedParts = SixthRelease;
 
+    /// <summary>A transaction's part follows the rules of the level at its trial.</summary>
+    public const int PartLevels = SixthRelease;
+
     /// <summary>A transaction can expect the SHA-256 of a reply.</summary>
     public const int HashConditions = SixthRelease;
 

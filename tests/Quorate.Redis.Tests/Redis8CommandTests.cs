@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Redis.Machine;
 using Quorate.StateMachines.Transactions;
 using Xunit;
 
@@ -128,6 +129,22 @@ public sealed class Redis8CommandTests
         _redis.Level = FeatureLevel.Redis8Commands;
         driver.Commit(vote);
         Assert.Equal(exists, _redis.Do("EXISTS k"));
+        Assert.Equal(0, _redis.Machine.Transactions.Counts.Mismatches);
+    }
+
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease, FeatureLevel.PartLevels, ":0")]
+    [InlineData(FeatureLevel.PartLevels, FeatureLevel.PartLevels, ":1")]
+    [InlineData(FeatureLevel.PartLevels, FeatureLevel.FifthRelease, ":1")]
+    public void A_part_has_the_options_of_the_level_at_its_trial(int trial, int settle, string length)
+    {
+        var driver = new PartDriver(_redis);
+        _redis.Level = trial;
+        TransactionReply vote = driver.Prepare("XADD s KEEPREF 1-1 f v");
+        Assert.False(RedisPart.HasMessages(vote.Results[0].Bytes.Span));
+        _redis.Level = settle;
+        driver.Commit(vote);
+        Assert.Equal(length, _redis.Do("XLEN s"));
         Assert.Equal(0, _redis.Machine.Transactions.Counts.Mismatches);
     }
 

@@ -26,6 +26,9 @@ internal interface IInlineSocket
     /// <summary>True if the reader gets up to 32 KiB of waiting input at once, and not one buffer at a time.</summary>
     bool ReceivesBursts { set; }
 
+    /// <summary>True if a reset by the client ends the input like a close: after the bytes that have arrived.</summary>
+    bool ReadsAfterReset { set; }
+
     /// <summary>True if written bytes wait for the kernel, so that an orderly close may wait for the client.</summary>
     bool HasUnsent { get; }
 
@@ -67,6 +70,8 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     private uint _events; // That have come, and whether a thread serves them.
     private volatile int _leastRoom = LeastRoom;
     private volatile bool _receivesBursts;
+    private volatile bool _readsAfterReset;
+    private volatile bool _isDraining; // The client has reset the connection, and its last bytes are still wanted.
     private volatile bool _isStarted;
     private volatile bool _isPaused; // Until the reader has caught up.
     private volatile bool _isEnding; // The end stands behind what is to be received.
@@ -145,6 +150,12 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
     }
 
     /// <inheritdoc/>
+    public bool ReadsAfterReset
+    {
+        set => _readsAfterReset = value;
+    }
+
+    /// <inheritdoc/>
     public bool HasUnsent => _writer.HasUnsent;
 
     // Bursts and bodies have their own sizes.
@@ -189,6 +200,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         if (Interlocked.CompareExchange(ref _abortReason, abortReason, null) is not null) { return; }
         _socket.Close(timeout: 0);
         _output.Reader.CancelPendingRead();
+        if (_isDraining) { StopReceiving(); }
         ServeAside(SocketCalls.Readable | SocketCalls.Writable); // They find it closed.
     }
 
@@ -198,6 +210,7 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         await _input.Reader.CompleteAsync().ConfigureAwait(false);
         await _output.Writer.CompleteAsync().ConfigureAwait(false);
         await _hasSentAll.ConfigureAwait(false);
+        if (_isDraining) { StopReceiving(); }
         await _hasReceivedAll.Task.ConfigureAwait(false);
         _threads.Remove(_id);
         if (!Interlocked.Exchange(ref _isDisposed, true))
@@ -287,7 +300,10 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         if (received <= 0)
         {
             _hasClientClosed = true;
-            EndReceiving(received == 0 ? null : (Exception?)_abortReason ?? Reset(-received)); // Closing it may be heard before it is closed.
+
+            // Closing it may be heard before it is closed. An exception discards what the pipe still holds.
+            EndReceiving(received == 0 ? null
+                : (Exception?)_abortReason ?? (_readsAfterReset ? null : Reset(-received)));
             return false;
         }
 
@@ -386,10 +402,16 @@ internal sealed class SocketConnection : DefaultConnectionContext, IServedSocket
         catch (Exception e) when (e is ObjectDisposedException or ConnectionResetException)
         {
             // Whoever writes learns that nobody reads, whoever reads learns why.
+            _isDraining = _readsAfterReset && e is ConnectionResetException;
         }
 
         EndSending();
         await _output.Reader.CompleteAsync().ConfigureAwait(false);
+        if (!_isDraining || Volatile.Read(ref _abortReason) is not null) { StopReceiving(); }
+    }
+
+    private void StopReceiving()
+    {
         _isClosing = true;
         _input.Writer.CancelPendingFlush(); // Nobody will read any more.
         ServeAside(SocketCalls.Readable);

@@ -27,6 +27,9 @@ internal sealed class ReservingTransaction
     private TransactionTrace? _trace;
     private TransactionOutcome? _last;
 
+    /// <summary>False from the start of a release until its shards have answered it in time.</summary>
+    public bool IsSettled { get; private set; } = true;
+
     /// <summary>Begins a transaction; see <see cref="TransactionDriver.BeginReserving"/>.</summary>
     public ReservingTransaction(TransactionDriver driver, INodeClient node, DoorScheduler scheduler, ulong age)
     {
@@ -105,7 +108,11 @@ internal sealed class ReservingTransaction
         _settles.Clear();
         _reservation = null;
         if (settles.IsEmpty) { return; }
-        await _driver.InTimeAsync(_driver.SettleAsync(settles, SendAsync(settles))).ConfigureAwait(false);
+        IsSettled = false;
+        Task<TransactionReply[]> round = _driver.SettleAsync(settles, SendAsync(settles));
+        IsSettled = await _driver.InTimeAsync(round).ConfigureAwait(false) && round.IsCompletedSuccessfully
+            && !Array.Exists(
+                round.Result, static one => one.Status is TransactionStatus.Unavailable or TransactionStatus.Unknown);
     }
 
     /// <summary>Ends the transaction, and releases what it holds.</summary>

@@ -58,6 +58,17 @@ public sealed class ClosedClientTests
         Assert.Equal(":0 :1", await _observer.DoTogether("LLEN a", "EXISTS later"));
     }
 
+    [Theory]
+    [InlineData("BRPOP a 0", ":1 :0")]
+    [InlineData("BRPOP a 0;SET later 1", ":0 :1")]
+    public async Task A_last_pop_does_not_take_a_job_that_came_during_an_election(string lines, string after)
+    {
+        await _observer.Do("SET {a}other 1");
+        PushBeforeNextRead(delay: TimeSpan.FromSeconds(1));
+        await SendAndCloseAsync(lines.Split(';'));
+        Assert.Equal(after, await _observer.DoTogether("LLEN a", "EXISTS later"));
+    }
+
     [Fact]
     public async Task A_pop_runs_although_the_input_window_has_delayed_it()
     {
@@ -84,6 +95,23 @@ public sealed class ClosedClientTests
         var worker = new RespClient(new(node, new(), "cache", RedisKind.Machine.Id), gone: gone.Token);
         Assert.EndsWith("$3 job", await worker.Do(command));
         Assert.True(gone.IsCancellationRequested);
+    }
+
+    [Fact]
+    public async Task A_client_that_waits_at_another_member_is_listed_as_blocked_until_it_is_served()
+    {
+        var node = new PartNode(_node, _door) { Away = { new(3) } };
+        var worker = new RespClient(new(node, new(), "cache", RedisKind.Machine.Id));
+        var flags = new List<bool>();
+        node.BeforeAsk = _ =>
+        {
+            flags.Add(IsBlocked());
+            return flags.Count == 2 ? _observer.Do("RPUSH a job") : Task.CompletedTask;
+        };
+        Assert.EndsWith("$3 job", await worker.Do("BRPOP a 0"));
+        Assert.Equal([false, true, false], [.. flags, IsBlocked()]);
+
+        bool IsBlocked() => worker.Session.Describe().Contains("flags=b", StringComparison.Ordinal);
     }
 
     [Theory]
@@ -135,7 +163,7 @@ public sealed class ClosedClientTests
     }
 
     // Acts as a replica that lags: only a linearizable read shows the element.
-    private void PushBeforeNextRead()
+    private void PushBeforeNextRead(TimeSpan delay = default)
     {
         var pushed = new CommandBatch();
         pushed.Add(RespClient.Words("RPUSH a job"));
@@ -144,6 +172,7 @@ public sealed class ClosedClientTests
         _node[1].BeforeLinearizableRead = () =>
         {
             _node[1].BeforeLinearizableRead = null;
+            _node.Clock.Pass(delay);
             _node[1].ProposeAsync(FakeNode.Shard, command.WrittenMemory).AsTask().GetAwaiter().GetResult();
         };
     }

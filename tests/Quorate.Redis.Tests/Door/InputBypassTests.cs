@@ -56,6 +56,35 @@ public sealed class InputBypassTests
     public Task A_waiting_connection_ends_when_the_server_stops() =>
         RunAsync(static (_, _) => Task.CompletedTask, stopsServer: true);
 
+    [Fact]
+    public async Task The_commands_that_arrived_before_a_reset_all_run()
+    {
+        Assert.SkipUnless(Platform.HasEpoll, "this transport needs epoll");
+        using var threads = new SocketThreads(Supervisor.None);
+        await using IConnectionListener listener = await new SocketTransport(_ => threads, MemoryPool<byte>.Shared)
+            .BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
+        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(listener.EndPoint!);
+        ConnectionContext server = (await listener.AcceptAsync().AsTask().WaitAsync(Eventually.Deadline))!;
+        var gate = new TaskCompletionSource();
+        var node = new FakeNode(RedisKind.Machine) { Gate = gate.Task };
+        var keyspace = new RedisKeyspace(node, new ShardListeners(), "cache", RedisKind.Machine.Id);
+        var budget = new BacklogBudget(new(), 64 * MiB, Eventually.Deadline);
+        Task served = RedisConnection.ServeAsync(
+            server, keyspace, isCluster: false, new(MiB, MiB, MiB), budget, known: default, CancellationToken.None);
+        socket.NoDelay = true;
+        await socket.SendAsync("INCR count\r\n"u8.ToArray());
+        await Eventually.TrueAsync(() => node.Waiting == 1);
+        await socket.SendAsync("INCR count\r\nINCR count\r\n"u8.ToArray());
+        socket.Close(timeout: 0);
+        await Eventually.TrueAsync(() => server.ConnectionClosed.IsCancellationRequested);
+
+        gate.SetResult();
+        await served.WaitAsync(Eventually.Deadline);
+        await server.DisposeAsync().AsTask().WaitAsync(Eventually.Deadline);
+        Assert.Equal("$1 3", await new RespClient(keyspace).Do("GET count"));
+    }
+
     private static async Task ExchangeAsync(NetworkStream client, string requests, string replies)
     {
         Task sending = client.WriteAsync(Encoding.ASCII.GetBytes(requests)).AsTask();

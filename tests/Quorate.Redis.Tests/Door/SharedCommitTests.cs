@@ -106,6 +106,17 @@ public sealed class SharedCommitTests
         await other;
     }
 
+    [Fact]
+    public async Task A_client_drops_its_cache_if_a_shard_may_not_have_applied_its_write()
+    {
+        await Do("MSET a 0 b 0 c 0 d 0", "DBSIZE");
+        var client = new RespClient(_keyspace);
+        await client.DoTogether("HELLO 3", "CLIENT TRACKING ON", "GET a");
+        _node[3].BeforeProposal = command =>
+            _node[3].Outcome = Decode(command.Span) is Settle ? RequestOutcome.Unknown : RequestOutcome.Done;
+        Assert.Equal("+OK >2 $10 invalidate _", await client.Do("MSET b 1 a 1"));
+    }
+
     [Theory]
     [InlineData(FeatureLevel.SixthRelease, 1)]
     [InlineData(FeatureLevel.FifthRelease, 100)]

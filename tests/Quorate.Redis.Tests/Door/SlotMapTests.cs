@@ -107,13 +107,55 @@ public sealed class SlotMapTests
         string replies = await client.DoTogether([.. isPipelined ? routed : [], $"INCR {other}"]);
         Assert.EndsWith(":2", replies, StringComparison.Ordinal);
         Assert.Equal(Keys, (await ListAsync("SCAN 0 COUNT 100")).Length);
-        Assert.Equal(own, await ListAsync("KEYS *"));
+        Assert.StartsWith("-CLUSTERDOWN ", await client.Do("KEYS *"), StringComparison.Ordinal);
 
         await client.Do("CLUSTER SLOTS");
         Assert.Equal(own, await ListAsync("SCAN 0 COUNT 100"));
 
         async Task<string[]> ListAsync(string listing) =>
             [.. Regex.Matches(await client.Do(listing), @"k\d+").Select(static key => key.Value).Order()];
+    }
+
+    // This is how ioredis behaves once it has forgotten a master whose connection was closed.
+    [Theory]
+    [InlineData("GET k")]
+    [InlineData("MULTI;GET k;EXEC")]
+    [InlineData("BRPOP k 0.001")]
+    public async Task A_client_that_misroutes_cannot_count_until_its_host_has_fetched_the_map(string lines)
+    {
+        await BeginAsync();
+        string own = await _cluster.Connect(1, isCluster: true).Do("KEYS *");
+        string key = Enumerable.Range(10, 50).Select(static i => $"k{i}").First(one => !own.Contains(one));
+        _cluster.Shards.Clock.Pass(TimeSpan.FromMinutes(1));
+        RespClient client = _cluster.Connect(1, isCluster: true);
+        Assert.DoesNotContain("MOVED", await client.DoTogether(lines.Replace(" k", $" {key}").Split(';')));
+
+        Assert.StartsWith("-CLUSTERDOWN ", await client.Do("DBSIZE"), StringComparison.Ordinal);
+        Assert.StartsWith("-CLUSTERDOWN ", await client.Do("KEYS *"), StringComparison.Ordinal);
+        Assert.StartsWith("-MOVED ", await client.Do($"GET {key}"), StringComparison.Ordinal);
+        Assert.Equal("$1 1", await client.Do($"GET {key}")); // A plain client goes on.
+        Assert.StartsWith("-CLUSTERDOWN ", await client.Do("KEYS *"), StringComparison.Ordinal);
+
+        _cluster.Shards.Clock.Pass(TimeSpan.FromMinutes(1));
+        await _cluster.Connect(2, isCluster: true).Do("CLUSTER SLOTS");
+        Assert.Equal(own, await client.Do("KEYS *"));
+    }
+
+    [Fact]
+    public async Task A_former_master_lists_all_keys_for_a_client_that_knows_it_as_a_replica()
+    {
+        await BeginAsync();
+        _cluster.SetMode(_cluster.Members[2], MemberMode.Maintenance);
+        Tick(1);
+        Assert.EndsWith($":{Keys}", await _cluster.Connect(2, isCluster: true).DoTogether("CLUSTER NODES", "DBSIZE"));
+
+        _cluster.Shards.Clock.Pass(TimeSpan.FromMinutes(1));
+        RespClient client = _cluster.Connect(2, isCluster: true);
+        Assert.StartsWith("-CLUSTERDOWN ", await client.Do("DBSIZE"), StringComparison.Ordinal);
+        Assert.StartsWith("-CLUSTERDOWN ", await client.Do("DBSIZE"), StringComparison.Ordinal);
+        _cluster.Shards.Clock.Pass(TimeSpan.FromMinutes(1));
+        await _cluster.Connect(0, isCluster: true).Do("CLUSTER SLOTS");
+        Assert.Equal($":{Keys}", await client.Do("DBSIZE"));
     }
 
     [Fact]

@@ -64,7 +64,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
         ShardClient.Wrap = command => ScriptQuery.Wrap(this, command);
         (ChangeSenders, RemoteChanges) = (new(this), new(this));
         Evictor = new CacheEvictor(this);
-        (SlotMap, History) = (new(this), new(this));
+        (SlotMap, MapFetches, History) = (new(this), new(this), new(this));
         Access = new AccessGate(this);
         Clients = new ClientLimits(this);
         Members = new MemberCalls(this, node);
@@ -164,6 +164,9 @@ internal sealed class RedisKeyspace : KeyspaceHandle
 
     /// <summary>Keeps the slot map that cluster clients see.</summary>
     public SlotMapKeeper SlotMap { get; }
+
+    /// <summary>When client hosts have fetched the slot map.</summary>
+    public MapFetches MapFetches { get; }
 
     /// <summary>Lets subscribers continue at another member.</summary>
     public MessageHistory History { get; }

@@ -20,8 +20,13 @@ internal sealed class ViewRoute(RedisSession session, ReplyWriter reply) : IInli
     public bool NeedsTurn => _room.NeedsTurn;
 
     /// <summary>True if the batch's polls find nothing in this member's replica.</summary>
-    public bool FindsNothing(ShardId shard) =>
-        _keyspace.PollProbe.FindsNothing(shard, _batch.Commands, _batch.Specs[^_batch.Count..], session.Database);
+    public bool FindsNothing(ShardId shard)
+    {
+        bool isEmpty =
+            _keyspace.PollProbe.FindsNothing(shard, _batch.Commands, _batch.Specs[^_batch.Count..], session.Database);
+        if (isEmpty) { session.Blocking.NoteEmptyReplica(); }
+        return isEmpty;
+    }
 
     /// <summary>Requests a view. It is linearizable, unless the client has sent READONLY.</summary>
     public ValueTask<ReadResult> OpenAsync(ShardId shard)

@@ -19,18 +19,30 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
     // Other members do not report a SET, which ends the wait of a consumer if it replaces its stream.
     private const int ConsumerPollMilliseconds = 2000;
 
+    // A read that takes longer has probably waited for a leader, and may show elements that came after the pop.
+    private const int MaxCheckMilliseconds = 200;
+
     private readonly RedisKeyspace _keyspace = session.Keyspace;
     private readonly ByteWriter _bytes = reply.Bytes;
     private bool _isPopping; // Whether the current command takes what it finds.
+    private bool _isFollowed; // Whether the client has sent more behind it.
+    private long? _emptyAt; // When this member's replica had nothing for it, if it is the client's last command.
 
-    /// <summary>True while the client waits in a queue of this member.</summary>
+    /// <summary>True while the client waits in a queue of this member or of another.</summary>
     public bool IsWaiting { get; private set; }
 
     /// <summary>True if an attempt or a linearizable read has shown that the current command has to wait.</summary>
     public bool AwaitsData { get; set; }
 
     /// <summary>True if the client has closed while its pop waits for data. The pop must then take nothing.</summary>
-    public bool GivesUpPop => _isPopping && AwaitsData && session.Gone.IsCancellationRequested;
+    public bool GivesUpPop => _isPopping && session.Gone.IsCancellationRequested
+        && (AwaitsData || _keyspace.Scheduler.CoarseMilliseconds - _emptyAt > MaxCheckMilliseconds);
+
+    /// <summary>Notes that this member's replica has nothing for the current batch of polls.</summary>
+    public void NoteEmptyReplica()
+    {
+        if (_isPopping && !_isFollowed) { _emptyAt ??= _keyspace.Scheduler.CoarseMilliseconds; }
+    }
 
     /// <summary>Takes a command that may wait. Within a pipeline, the first attempt of a pop joins the batch.</summary>
     /// <param name="spec">The command.</param>
@@ -41,10 +53,10 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
         mayJoin && spec.IsPoll && (isFollowed || session.Batch.Count > 0) && !AwaitsData
         && session.Batch.TryAddBlockingPop(spec, words)
             ? default
-            : RunAsync(spec, words);
+            : RunAsync(spec, words, isFollowed);
 
     // Runs the commands before this one, then this one, and sends its reply.
-    private async ValueTask RunAsync(CommandSpec spec, Arguments words)
+    private async ValueTask RunAsync(CommandSpec spec, Arguments words, bool isFollowed)
     {
         BatchRunner runner = session.Runner;
         await session.FinishBatchAsync().ConfigureAwait(false);
@@ -64,7 +76,7 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             words = resolved;
         }
 
-        _isPopping = spec.IsPoll; // Each early return below ends the session.
+        (_isPopping, _isFollowed, _emptyAt) = (spec.IsPoll, isFollowed, null); // Each early return below ends the session.
         for (bool isFirst = true; ; isFirst = false)
         {
             if (GivesUpPop)
@@ -89,7 +101,9 @@ internal sealed class SessionBlocking(RedisSession session, ReplyWriter reply)
             if (isRemote && !isFirst)
             {
                 waiter.Dispose(); // No client here may wait for this one to take its turn.
+                IsWaiting = true;
                 if (!await WaitElsewhereAsync(words, Left).ConfigureAwait(false)) { return; }
+                IsWaiting = false;
                 break;
             }
 

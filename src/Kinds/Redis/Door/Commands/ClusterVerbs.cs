@@ -60,14 +60,14 @@ internal static class ClusterVerbs
     private static DoorVerb Mapped(Action<ClusterMap, Arguments, ReplyWriter> answer, bool follows = false) =>
         async (session, words, reply) =>
         {
-            session.FollowsMap |= follows;
+            session.Map!.IsFollowed |= follows;
             if (await ClusterMap.ReadCurrentAsync(session).ConfigureAwait(false) is not { Nodes.Length: > 0 } map)
             {
                 reply.Error("CLUSTERDOWN The cluster is down");
                 return;
             }
 
-            if (follows) { session.KnownDivision = map.Division; }
+            if (follows) { session.Map.NoteFetched(map); }
             answer(map, words, reply);
         };
 

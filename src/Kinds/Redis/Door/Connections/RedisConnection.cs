@@ -79,6 +79,7 @@ internal static class RedisConnection
             // One thread receives, brings what has come to the node, and sends its answer: a connection has one batch under way, and no others whose answers could go with it.
             socket.ReadsInline = true;
             socket.SendsInline = true;
+            socket.ReadsAfterReset = true; // A client that closes with an unread reply resets the connection.
         }
 
         bool hasRoom = keyspace.Clients.Enter(session);

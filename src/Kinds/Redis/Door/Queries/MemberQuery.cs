@@ -30,6 +30,8 @@ internal sealed class MemberQuery(RedisKeyspace keyspace, QueryCode code, ReadOn
             case QueryCode.PublishAddress:
                 await keyspace.TryPublishAddressAsync().ConfigureAwait(false);
                 return Done(default);
+            case QueryCode.MapFetch:
+                return Done(keyspace.MapFetches.Answer(body.Span));
             case QueryCode.Subscribe:
                 return keyspace.Feeds.TryAddSubscriber(body.Span) ? Done(default) : Declined;
             case QueryCode.Changes:

@@ -74,4 +74,7 @@ internal enum QueryCode : byte
 
     /// <summary>Has the member store the address of its port for cluster clients now.</summary>
     PublishAddress = 71,
+
+    /// <summary>Asks when a client host has last fetched the slot map; see <see cref="MapFetches"/>.</summary>
+    MapFetch = 72,
 }

@@ -125,12 +125,12 @@ internal sealed class RedisSession
     /// <summary>True if it is to see one of a cluster's nodes.</summary>
     public bool IsCluster
     {
-        get;
-        init => (field, KnownDivision) = (value, value ? Keyspace.SlotMap.ReadNow()?.Division ?? 0 : 0);
+        get => Map is not null;
+        init => Map = value ? new(this) : null;
     }
 
-    /// <summary>The <see cref="SlotAssignment.Division"/> when the client connected or last got the map.</summary>
-    public ulong KnownDivision { get; set; }
+    /// <summary>What is known of the client's slot map; null unless <see cref="IsCluster"/>.</summary>
+    public SessionMap? Map { get; private init; }
 
     /// <summary>The member whose port the client has connected to.</summary>
     public NodeId Member => ForwardedBy ?? Keyspace.Node.Node;
@@ -227,12 +227,6 @@ internal sealed class RedisSession
 
     // Clients split the list at spaces and line breaks, which the name of a cluster user may contain.
     private string ListedUser => string.Concat(UserName.Select(static one => one <= ' ' ? '_' : one));
-
-    /// <summary>True if the client has asked which member has which slots. It is then redirected to masters.</summary>
-    public bool FollowsMap { get; set; }
-
-    /// <summary>True if the client has sent a key of another master, so it lacks the current slot map.</summary>
-    public bool HasMisrouted { get; set; }
 
     /// <summary>True if the client listens to a channel or a pattern.</summary>
     public bool IsSubscribed => Subscriptions.HasAny;
@@ -477,7 +471,8 @@ internal sealed class RedisSession
         string? error = Protocol == 2 && IsSubscribed && !spec.HasAny(CommandTraits.AllowedWhileSubscribed)
             ? $"ERR Can't execute '{spec.Name}': " +
                 "only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
-            : Access.Objection(spec, words) ?? (AuditedCommands.IsRefused(this, spec) ? AuditedCommands.Refusal : null);
+            : Access.Objection(spec, words)
+                ?? (AuditedCommands.IsRefused(this, spec) ? AuditedCommands.Refusal : Map?.Redirect(spec, words));
         if (error is null) { return false; }
         _reply.Error(error);
         return true;

@@ -11,8 +11,6 @@ internal sealed class BatchRouter(RedisSession session)
 {
     private Arguments Words => field ??= new();
 
-    private bool WatchesRouting => session is { IsCluster: true, FollowsMap: false, HasMisrouted: false };
-
     /// <summary>Chooses the route of a batch.</summary>
     /// <param name="keyspace">The sharded keyspace.</param>
     /// <param name="batch">The commands that have not run yet.</param>
@@ -23,9 +21,9 @@ internal sealed class BatchRouter(RedisSession session)
         int offset = 0;
         PipelineUnit first = ReadUnit(keyspace, batch, ref offset);
         bool isOneStep = true;
-        while ((isOneStep || WatchesRouting) && offset < batch.Length)
+        while (isOneStep && offset < batch.Length)
         {
-            isOneStep &= first.SharesStepWith(ReadUnit(keyspace, batch, ref offset));
+            isOneStep = first.SharesStepWith(ReadUnit(keyspace, batch, ref offset));
         }
 
         Words.Clear(default); // An idle connection must not keep a large batch alive.
@@ -38,7 +36,7 @@ internal sealed class BatchRouter(RedisSession session)
         }
 
         // A cluster client that has fetched the slot map belongs at the master, except for reads after READONLY.
-        bool needsMaster = session.FollowsMap && (isWriting || !session.ReadsHere);
+        bool needsMaster = session.Map!.IsFollowed && (isWriting || !session.ReadsHere);
         if (isOneStep && first.Route == Route.OneShard && (!needsMaster || IsMaster(shard))) { return first.Route; }
         return needsMaster ? Route.Redirect : Route.Scatter;
     }
@@ -91,16 +89,10 @@ internal sealed class BatchRouter(RedisSession session)
         else
         {
             route = RouteOf(spec, words, slot);
-            if (WatchesRouting && IsMisrouted(spec, words, slot)) { session.HasMisrouted = true; }
         }
 
         return new(spec, route, keyspace.GroupOf(Math.Max(0, slot)), count, offset - begin);
     }
-
-    // A command without keys may have a slot too, but clients send it to any member.
-    private bool IsMisrouted(CommandSpec spec, Arguments words, int slot) =>
-        slot >= 0 && session.Keyspace.SlotMap.Known is { } map && map.MasterOf(slot) != session.Member
-        && !spec.Keys.IsEmpty && CommandSlot.Of(spec, words) >= 0;
 
     private int SlotInTransaction(CommandSpec spec, Arguments words) =>
         (spec.Keys.IsEmpty && spec.Spread != SpreadForm.Whole) || LeavesSlot(spec, words)

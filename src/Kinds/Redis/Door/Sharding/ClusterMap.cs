@@ -35,7 +35,11 @@ internal sealed record ClusterMap(ImmutableArray<ClusterNode> Nodes, ImmutableAr
     /// <summary>Nodes that have none.</summary>
     public IEnumerable<ClusterNode> Replicas => Nodes.Where(node => !IsMaster(node));
 
-    private bool IsAtFormerMaster { get; init; }
+    /// <summary>True if this member has lost its slots.</summary>
+    public bool IsAtFormerMaster { get; private init; }
+
+    /// <summary>True if this member has some of the slots, but not all.</summary>
+    public bool ListsPart => Masters.Any(node => node.Id == Me) && Masters.Any(node => node.Id != Me);
 
     /// <summary>Reads the map that all members give now. Without a leader, it reads this member's last one.</summary>
     public static async ValueTask<ClusterMap?> ReadCurrentAsync(RedisSession session)
@@ -95,22 +99,6 @@ internal sealed record ClusterMap(ImmutableArray<ClusterNode> Nodes, ImmutableAr
         ImmutableArray<KeyspaceGroup> listed =
             keyspace.Groups.RemoveAll(group => !Array.Exists(own, slots => slots.Contains(group.Slots.First)));
         return listed.IsEmpty ? keyspace.Groups : listed;
-    }
-
-    /// <summary>Returns the error for a listing that begins with an outdated map, or null.</summary>
-    /// <remarks>Cluster clients fetch the map again after CLUSTERDOWN.</remarks>
-    public string? ObjectionToListing(RedisSession session, CommandSpec spec)
-    {
-        if (session.KnownDivision < Division)
-        {
-            session.KnownDivision = Division;
-            return "CLUSTERDOWN The slots were divided again; fetch the slot map and try again";
-        }
-
-        // The client would add all keys to those of the masters. Only SCAN may repeat keys.
-        return IsAtFormerMaster && !session.ReadsHere && spec.Spread != SpreadForm.Cursor
-            ? "CLUSTERDOWN This member is no longer a master; fetch the slot map and try again, or send READONLY"
-            : null;
     }
 
     /// <summary>What a client is told who should ask another node for a slot; null if this one is right.</summary>

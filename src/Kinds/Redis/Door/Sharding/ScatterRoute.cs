@@ -33,14 +33,16 @@ internal sealed class ScatterRoute(RedisSession session, ReplyWriter reply, LogR
         ClusterMap? map = lists ? await ClusterMap.ReadCurrentAsync(session).ConfigureAwait(false)
             : redirects ? await ClusterMap.ReadAsync(session).ConfigureAwait(false)
             : null;
+        ClusterMap? listed = lists ? map : null;
+        if (listed is not null) { await session.Map!.ReviewAsync(listed).ConfigureAwait(false); }
         ulong seed = (ulong)_keyspace.Scheduler.GetTimestamp();
         var scattered = new ScatteredBatch(keyspace, _batch.IsWriting, session.Protocol, seed)
         {
             User = session.Access.Caller,
             Map = redirects ? map : null,
-            Listed = lists && map is not null ? map.ListedShards(keyspace) : keyspace.Groups,
-            ScansAll = session is { HasMisrouted: true, FollowsMap: false },
-            ObjectionToListing = lists && map is not null ? spec => map.ObjectionToListing(session, spec) : null,
+            Listed = listed?.ListedShards(keyspace) ?? keyspace.Groups,
+            ScansAll = session.Map is { HasMisrouted: true },
+            ObjectionToListing = listed is null ? null : spec => session.Map!.ObjectionToListing(listed, spec),
             SendsSlots = KeyRouting.SendsSlots(_keyspace),
         };
         _batch.Commands.ForEach(scattered.Add);

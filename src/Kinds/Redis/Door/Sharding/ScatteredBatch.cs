@@ -40,7 +40,7 @@ internal sealed class ScatteredBatch(Keyspace keyspace, bool isWriting, int prot
     /// <summary>True if SCAN covers all shards, and not only <see cref="Listed"/>.</summary>
     public bool ScansAll { get; init; }
 
-    /// <summary>See <see cref="ClusterMap.ObjectionToListing"/>.</summary>
+    /// <summary>See <see cref="SessionMap.ObjectionToListing"/>.</summary>
     public Func<CommandSpec, string?>? ObjectionToListing { get; init; }
 
     /// <summary>True if each part names the slots that its shard is believed to have.</summary>

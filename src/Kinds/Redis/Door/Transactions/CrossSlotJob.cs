@@ -1,3 +1,4 @@
+using Quorate.Doors.Transactions;
 using Quorate.Redis.Machine;
 
 namespace Quorate.Redis.Door;
@@ -69,8 +70,11 @@ internal sealed class CrossSlotJob
     /// <summary>True if it can share a transaction with other jobs. A broken WATCH would abort them all.</summary>
     public bool MayShare => Allowance <= FreeBytes && Draft.Watched is null or [] && !BulkWrite.Takes(Draft);
 
-    /// <summary>Completes when the shards have applied its transaction and released its locks.</summary>
+    /// <summary>Completes when the shards have applied its transaction, or the wait for that has ended.</summary>
     public Task Settled { get; set; } = Task.CompletedTask;
+
+    /// <summary>The transaction that this member has run for it, if any.</summary>
+    public ReservingTransaction? Transaction { get; set; }
 
     private static bool IsSimpleCommand(CommandSpec spec) =>
         spec.Name is "set" or "setex" or "psetex" or "mset" or "msetnx" or "del" or "multi" or "exec"

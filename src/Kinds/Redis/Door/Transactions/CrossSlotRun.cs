@@ -90,6 +90,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
         finally
         {
             Discard(_copies.End());
+            foreach (CrossSlotJob job in jobs) { job.Transaction = _transaction; }
             jobs[0].Settled = _transaction?.EndAsync() ?? Task.CompletedTask;
         }
     }

@@ -114,7 +114,7 @@ internal sealed class CrossSlotRunner(RedisSession session)
             {
                 // The participants invalidate the client's cache as they settle, which must precede the reply.
                 await WaitForSettleAsync().ConfigureAwait(false);
-                if (!job.Settled.IsCompleted) { session.Tracking.Invalidate(keys: null); }
+                if (job.Transaction is { IsSettled: false }) { session.Tracking.Invalidate(keys: null); }
             }
 
             if (result.Status == TransactionStatus.LacksMemory && memory.IsLacking) { continue; }

@@ -15,13 +15,7 @@ namespace Quorate.Redis.Machine;
 /// <param name="lastSlot">See <see cref="CommandBatch.LastSlot"/>.</param>
 public sealed class RedisPart(int lastSlot)
 {
-    /// <summary>The last of the n numbers in the results of a part that ran with the commands of Redis 8.</summary>
-    internal const long Redis8Mark = long.MaxValue;
-
-    /// <summary>Takes the place of <see cref="Redis8Mark"/> from <see cref="FeatureLevel.ScriptCommands"/>.</summary>
-    internal const long ScriptCommandsMark = long.MaxValue - 1;
-
-    /// <summary>Precedes those marks if the part may cause keyspace events, or follows waiting messages.</summary>
+    /// <summary>Precedes the level's mark if the part may cause keyspace events, or follows waiting messages.</summary>
     internal const long MessagesMark = long.MaxValue - 2;
 
     private const byte Format = 1;
@@ -76,7 +70,7 @@ public sealed class RedisPart(int lastSlot)
 
     /// <summary>True if subscribers must get messages of a part's shard before its results are returned.</summary>
     public static bool HasMessages(ReadOnlySpan<byte> results) =>
-        ReadReceivers(results, out _).Exists(static number => number <= MessagesMark);
+        ReadReceivers(results, out _).Exists(static number => PartLevel.Of(number) is null);
 
     /// <summary>True if a prepared payload is such a part or a <see cref="DraftedPart"/>.</summary>
     public static bool IsPart(ReadOnlySpan<byte> payload) =>

@@ -17,13 +17,6 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
     private const long MaxReplyBytes = TransactionLimits.MaxResultBytes / 2;
     private const long MaxReaderSteps = 500_000; // A user who only reads must not hold back the log.
 
-    // The levels whose rules a part can follow, highest first, and how its results name them.
-    private static readonly (int Level, long Mark)[] Levels =
-    [
-        (FeatureLevel.ScriptCommands, RedisPart.ScriptCommandsMark),
-        (FeatureLevel.Redis8Commands, RedisPart.Redis8Mark),
-    ];
-
     private readonly EffectPartRunner _effects = new(machine);
     private bool _hasOutcomes;
 
@@ -121,10 +114,8 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
         Dataset data = machine.BeginWithoutSteps(command, store);
         bool isSettling = run.Mode == PartMode.Settle;
         List<long> receivers = isSettling ? RedisPart.ReadReceivers(run.TrialResults.Span, out _) : [];
-
-        // The level may rise between the trial and Settle, which must follow the same rules.
-        int level = Array.Find(Levels, one => isSettling ? receivers.Remove(one.Mark) : data.Level >= one.Level).Level;
-        data.Level = Math.Max(level, FeatureLevel.Transactions);
+        data.Level = isSettling ? PartLevel.ForSettle(receivers) : PartLevel.ForTrial(data.Level);
+        receivers.RemoveAll(static number => PartLevel.Of(number) is not null);
         data.SetTime(run.Clock, run.StampedAt.UnixMilliseconds);
         bool hasScripts = CommandsOf(decoded).Any(static one => one.Spec.HasAny(CommandTraits.Scripting));
         var runner = new CommandRunner(data, run.Seed, hasScripts ? machine.ScriptsFor(data) : null)
@@ -254,7 +245,7 @@ internal sealed class RedisPartRunner(RedisMachine machine, IChangeListener? lis
 
         CheckCost();
         if (runner.Confinement!.MarksMessages) { runner.Confinement.Receivers.Add(RedisPart.MessagesMark); }
-        runner.Confinement.Receivers.AddRange(from one in Levels where one.Level == data.Level select one.Mark);
+        if (PartLevel.MarkOf(data.Level) is { } mark) { runner.Confinement.Receivers.Add(mark); }
         RedisPart.WriteResults(results, runner.Confinement.Receivers, replies.Bytes.Written);
         return TransactionStatus.Done;
 
