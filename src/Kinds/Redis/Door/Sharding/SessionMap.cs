@@ -65,24 +65,19 @@ internal sealed class SessionMap(RedisSession session)
     /// <summary>Returns the error for a listing that begins with an outdated map, or null.</summary>
     public string? ObjectionToListing(ClusterMap map, CommandSpec spec)
     {
-        if (_division < map.Division)
-        {
-            (_division, _redirects) = (map.Division, map);
-            return "CLUSTERDOWN The slots were divided again; fetch the slot map and try again";
-        }
-
-        // Only SCAN may repeat keys, so only SCAN can cover the whole keyspace instead.
-        if (spec.Spread == SpreadForm.Cursor) { return null; }
-        string? error = map.IsAtFormerMaster && !session.ReadsHere && _epoch != map.Epoch
-            ? "CLUSTERDOWN This member is no longer a master; fetch the slot map and try again, or send READONLY"
+        // SCAN may repeat keys, so it can cover the whole keyspace instead.
+        string? error = _division < map.Division ? "The slots were divided again; fetch the slot map and try again"
+            : spec.Spread == SpreadForm.Cursor ? null
+            : map.IsAtFormerMaster && !session.ReadsHere && _epoch != map.Epoch
+            ? "This member is no longer a master; fetch the slot map and try again, or send READONLY"
             : HasMisrouted && map.ListsPart
-            ? "CLUSTERDOWN This connection has sent keys of other masters, but would list only those of this one; "
+            ? "This connection has sent keys of other masters, but would list only those of this one; "
                 + "fetch the slot map and try again, or use a redis:// port"
             : null;
         if (error is null) { return null; }
         _refused ??= (_keyspace.Scheduler.CoarseMilliseconds, map.Epoch);
-        _redirects = map;
-        return error;
+        (_division, _redirects) = (map.Division, map);
+        return $"CLUSTERDOWN {error}";
     }
 
     private void Trust(ClusterMap map)
