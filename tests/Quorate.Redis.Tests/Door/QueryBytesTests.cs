@@ -167,6 +167,18 @@ public sealed class QueryBytesTests
     }
 
     [Fact]
+    public async Task The_question_about_a_fetch_of_the_slot_map_keeps_its_bytes()
+    {
+        var calls = new List<(ShardRequest, ProposeResult)>();
+        var cluster = new DoorCluster { Answered = (request, answer) => calls.Add((request, answer)) };
+        cluster.Members[1].Door.MapFetches.Note("a:1");
+        cluster.Shards.Clock.Pass(TimeSpan.FromSeconds(1));
+        Assert.True(await cluster.Members[0].Door.MapFetches.HasFetchedAsync("a:2", since: 0));
+        Assert.Equal(["once 4861", "Done E803000000000000", "once 4861", "Done "], calls.SelectMany(Describe));
+        Assert.False(await cluster.Members[0].Door.MapFetches.HasFetchedAsync("b:1", since: 0));
+    }
+
+    [Fact]
     public async Task Queries_for_messages_and_changes_keep_their_bytes()
     {
         var calls = new List<(ShardRequest, ProposeResult)>();
