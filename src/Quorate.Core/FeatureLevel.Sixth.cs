@@ -45,6 +45,9 @@ public static partial class FeatureLevel
     /// <summary>A transaction part that spans several slots can run as a draft.</summary>
     public const int DraftedParts = SixthRelease;
 
+    /// <summary>A transaction's part follows the rules of the level at its trial.</summary>
+    public const int PartLevels = SixthRelease;
+
     /// <summary>A transaction can have a condition on the SHA-256 hash of a reply.</summary>
     public const int HashConditions = SixthRelease;
 

@@ -51,6 +51,18 @@ public sealed class ClusterWidePubSubTests
     }
 
     [Fact]
+    public async Task A_subscription_that_ends_at_once_is_not_written()
+    {
+        RespClient client = _cluster.Connect(0);
+        await client.Do("SUBSCRIBE kept");
+        int before = _cluster.Shards[0].Proposals;
+        await client.DoTogether("SUBSCRIBE brief", "UNSUBSCRIBE brief");
+        Assert.Equal(before, _cluster.Shards[0].Proposals);
+        await client.DoTogether("SUBSCRIBE again", "UNSUBSCRIBE again", "SUBSCRIBE again");
+        Assert.Equal("*4 $5 brief :0 $5 again :1", await _cluster.Connect(1).Do("PUBSUB NUMSUB brief again"));
+    }
+
+    [Fact]
     public async Task Subscriptions_of_one_pipeline_share_a_write_and_the_next_command_sees_them()
     {
         RespClient client = _cluster.Connect(0);
@@ -124,7 +136,7 @@ public sealed class ClusterWidePubSubTests
 
         _cluster.Members[0].IsDead = true;
         _cluster.Pass(seconds: 1);
-        _cluster.Members[2].Door.Deliver();
+        _cluster.Members[2].Door.Delivery.Deliver();
         Assert.True(subscriber.IsCut);
         subscriber = _cluster.Connect(2);
         await subscriber.Do("SSUBSCRIBE a");
@@ -146,11 +158,11 @@ public sealed class ClusterWidePubSubTests
         Assert.Equal("*3 $8 smessage $1 a $1 1", await subscriber.DoTogether());
 
         _cluster.Level = FeatureLevel.FifthRelease;
-        _cluster.Members[2].Door.Missed(second);
+        _cluster.Members[2].Door.Delivery.Missed(second);
         RespClient later = _cluster.Connect(2);
         await later.Do("SSUBSCRIBE a");
-        _cluster.Members[2].Door.Missed(second);
-        _cluster.Members[2].Door.Deliver();
+        _cluster.Members[2].Door.Delivery.Missed(second);
+        _cluster.Members[2].Door.Delivery.Deliver();
         Assert.Equal((true, false), (subscriber.IsCut, later.IsCut));
     }
 

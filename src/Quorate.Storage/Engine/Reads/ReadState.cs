@@ -202,6 +202,8 @@ internal sealed class ReadView(ReadPools pools) : IReadView
         return false;
     }
 
+    public void ReleaseValues() => _reader?.Release();
+
     public void Dispose()
     {
         ReadState? state = _state;

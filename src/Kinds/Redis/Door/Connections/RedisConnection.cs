@@ -31,7 +31,7 @@ internal static class RedisConnection
         ConnectionContext connection, RedisKeyspace keyspace, bool isCluster, RespLimits limits, BacklogBudget budget,
         ReadOnlyMemory<byte> known, CancellationToken stops)
     {
-        await keyspace.LookAsync().ConfigureAwait(false);
+        await keyspace.Configuration.LookAsync().ConfigureAwait(false);
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(stops);
         using var gone = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, ends.Token);
         IInlineSocket? socket = connection.Features.Get<IInlineSocket>();
@@ -79,6 +79,7 @@ internal static class RedisConnection
             // One thread receives, brings what has come to the node, and sends its answer: a connection has one batch under way, and no others whose answers could go with it.
             socket.ReadsInline = true;
             socket.SendsInline = true;
+            socket.ReadsAfterReset = true; // A client that closes with an unread reply resets the connection.
         }
 
         bool hasRoom = keyspace.Clients.Enter(session);

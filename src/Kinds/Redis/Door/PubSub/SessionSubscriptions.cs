@@ -95,6 +95,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
     public async ValueTask RegisterAsync()
     {
         IsRegistering = false;
+        BeginToListen();
         while (!await _keyspace.Subscriptions.RegisterAsync().ConfigureAwait(false) && HasAny)
         {
             await _keyspace.Scheduler.DelayAsync(SubscriptionRegistry.RetryDelay).ConfigureAwait(false);
@@ -104,11 +105,12 @@ internal sealed class SessionSubscriptions(RedisSession session)
         session.Output.Release();
     }
 
-    /// <summary>Notes that the session has passed its replies to the output. New subscriptions begin now.</summary>
+    /// <summary>Notes that the session has passed its replies to the output. New subscriptions may begin now.</summary>
+    /// <remarks>While the output is held they wait, so that one which ends at once never reaches the log.</remarks>
     public void NoteSent()
     {
         IsConfirming = false;
-        if (_toListen.Count > 0) { BeginToListen(); }
+        if (_toListen.Count > 0 && !IsRegistering) { BeginToListen(); }
     }
 
     /// <summary>Stops the messages before the client moves to another member, and notes their position.</summary>
@@ -117,7 +119,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
         if (!HasAny || _suspendedAt is not null) { return; }
         lock (_keyspace.History.Gate)
         {
-            _keyspace.Deliver();
+            _keyspace.Delivery.Deliver();
             foreach ((ChannelKind kind, string name) in All) { Channels.Remove(kind, name, session); }
             _suspendedAt = _keyspace.History.Position;
         }
@@ -155,7 +157,7 @@ internal sealed class SessionSubscriptions(RedisSession session)
         foreach ((ChannelKind kind, string name) in All) { own.Add(kind, name, session); }
         lock (_keyspace.History.Gate)
         {
-            _keyspace.Deliver();
+            _keyspace.Delivery.Deliver();
             bool mayHear = All.All(one => session.Access.MayHear(one.Kind, one.Name));
             if (!mayHear || !_keyspace.History.TryReplay(position, own)) { return false; }
             BeginToListen();

@@ -125,12 +125,12 @@ internal sealed class RedisSession
     /// <summary>True if it is to see one of a cluster's nodes.</summary>
     public bool IsCluster
     {
-        get;
-        init => (field, KnownDivision) = (value, value ? Keyspace.SlotMap.ReadNow()?.Division ?? 0 : 0);
+        get => Map is not null;
+        init => Map = value ? new(this) : null;
     }
 
-    /// <summary>The <see cref="SlotAssignment.Division"/> when the client connected or last got the map.</summary>
-    public ulong KnownDivision { get; set; }
+    /// <summary>What is known of the client's slot map; null unless <see cref="IsCluster"/>.</summary>
+    public SessionMap? Map { get; private init; }
 
     /// <summary>The member whose port the client has connected to.</summary>
     public NodeId Member => ForwardedBy ?? Keyspace.Node.Node;
@@ -228,12 +228,6 @@ internal sealed class RedisSession
     // Clients split the list at spaces and line breaks, which the name of a cluster user may contain.
     private string ListedUser => string.Concat(UserName.Select(static one => one <= ' ' ? '_' : one));
 
-    /// <summary>True if the client has asked which member has which slots. It is then redirected to masters.</summary>
-    public bool FollowsMap { get; set; }
-
-    /// <summary>True if the client has sent a key of another master, so it lacks the current slot map.</summary>
-    public bool HasMisrouted { get; set; }
-
     /// <summary>True if the client listens to a channel or a pattern.</summary>
     public bool IsSubscribed => Subscriptions.HasAny;
 
@@ -294,6 +288,7 @@ internal sealed class RedisSession
         if (DoorVerbs.Find(spec) is { } verb)
         {
             if (spec.Name == "multi" && Transaction.TryBeginHeld()) { return default; }
+            if (CountsSubscribersAmongWrites(spec) && Batch.TryAdd(spec, words, isRead: false)) { return default; }
             return spec.Name == "exec" && Transaction.MayJoinBatch ? JoinBatchAsync() : AnswerAsync(spec, verb, words);
         }
 
@@ -409,7 +404,7 @@ internal sealed class RedisSession
     /// <summary>Passes the replies that were written to the output, unless the client wants none.</summary>
     public void Send()
     {
-        Keyspace.Deliver(); // What was published before this reply comes before it.
+        Keyspace.Delivery.Deliver(); // What was published before this reply comes before it.
         if (_bytes.Written is [(byte)'-', .. var error]) { BatchStatistics.CountError(Keyspace, error); }
         bool isSkipped = Skipped > 0;
         if (isSkipped) { Skipped--; }
@@ -456,6 +451,11 @@ internal sealed class RedisSession
         return spec;
     }
 
+    // The machine has the same counts. PING does not join a batch, because it must not fail with a refused write.
+    private bool CountsSubscribersAmongWrites(CommandSpec spec) => Batch is { Count: > 0, IsWriting: true }
+        && spec.Name is "pubsub|numsub" or "pubsub|shardnumsub"
+        && AnswersForCluster && Keyspace.Sharded is null && Skipped == 0 && !Keyspace.Pause.IsOn;
+
     // A pooled connection that has once run a script must not overdraw with all its later replies.
     private void NoteJobs(CommandSpec spec)
     {
@@ -477,7 +477,8 @@ internal sealed class RedisSession
         string? error = Protocol == 2 && IsSubscribed && !spec.HasAny(CommandTraits.AllowedWhileSubscribed)
             ? $"ERR Can't execute '{spec.Name}': " +
                 "only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
-            : Access.Objection(spec, words) ?? (AuditedCommands.IsRefused(this, spec) ? AuditedCommands.Refusal : null);
+            : Access.Objection(spec, words)
+                ?? (AuditedCommands.IsRefused(this, spec) ? AuditedCommands.Refusal : Map?.Redirect(spec, words));
         if (error is null) { return false; }
         _reply.Error(error);
         return true;
@@ -529,11 +530,11 @@ internal sealed class RedisSession
             return;
         }
 
-        await Keyspace.AdmitNewcomersAsync(spec, words).ConfigureAwait(false);
+        await Keyspace.Configuration.AdmitNewcomersAsync(spec, words).ConfigureAwait(false);
         Batch.Add(spec, words, isWriting: !spec.IsReadOnly || spec.HasAny(CommandTraits.Scripting));
         _isChoosingEvents = spec.HasAny(CommandTraits.ChangesSettings) && words.Has("notify-keyspace-events"u8);
         bool configures = spec.HasAny(CommandTraits.ChangesSettings | CommandTraits.ChangesUsers);
-        await FinishAsync(configures ? Keyspace.RefreshEverywhereAsync : null).ConfigureAwait(false);
+        await FinishAsync(configures ? Keyspace.Configuration.RefreshEverywhereAsync : null).ConfigureAwait(false);
     }
 
     // The wait is bounded: a subscriber that never reads must reach the limit and be disconnected.

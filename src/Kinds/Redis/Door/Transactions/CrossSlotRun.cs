@@ -90,6 +90,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
         finally
         {
             Discard(_copies.End());
+            foreach (CrossSlotJob job in jobs) { job.Transaction = _transaction; }
             jobs[0].Settled = _transaction?.EndAsync() ?? Task.CompletedTask;
         }
     }
@@ -328,7 +329,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
 
     private Draft NewDraft(ShardSources sources, ulong seed) => new(sources, new(
         keyspace.Scheduler.GetUtcNow().ToUnixTimeMilliseconds(), seed, keyspace.Node.Level, Allowance,
-        keyspace.CommandMemoryLimit)
+        keyspace.Configuration.CommandMemoryLimit)
     {
         Copies = _copies,
         ConsumerPolls = keyspace.ConsumerPolls,
