@@ -124,7 +124,7 @@ def pack_npm(binary: Binary, folder: Path, level: int) -> None:
     manifest = json.loads((PLUGINS / "javascript" / "package.json").read_bytes())
     manifest |= {"version": binary.version, "os": ["linux"], "cpu": [binary.cpu], "libc": ["glibc"]}
     manifest["glibc"] = binary.glibc  # No package manager reads this, but the set-up names it in its errors.
-    files = sources(PLUGINS / "javascript", "*.cjs", "*.d.cts", "src/*.?js") | {
+    files = sources(PLUGINS / "javascript", "*.cjs", "*.d.cts", "src/*") | {
         "package.json": json.dumps(manifest, indent=2).encode(),
         "README.md": (PLUGINS / "README.md").read_bytes(),
         "LICENSE": (ROOT / "LICENSE").read_bytes(),

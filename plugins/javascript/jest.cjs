@@ -14,13 +14,13 @@ const { openPool } = require("./src/pool.cjs");
  * @param {import("./jest.cjs").Options} [options]
  */
 exports.withQuorate = (config, options) => {
-  const root = folderOfCaller();
+  const folder = folderOfCaller();
   return async () => {
     const given = await (typeof config === "function" ? config() : config);
     if (given && "seed" in given && typeof given.seed === "string") {
       throw new Error('The seed of Quorate belongs in the second argument: withQuorate({}, { seed: "seed.yaml" }).');
     }
-    return addSetup(given ?? {}, await openPool(options, root));
+    return addSetup(given ?? {}, await openPool(options, folder));
   };
 };
 

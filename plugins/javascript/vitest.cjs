@@ -1,8 +1,6 @@
 const path = require("node:path");
 const { openPool } = require("./src/pool.cjs");
 
-const setup = path.join(__dirname, "src", "vitest-setup.mjs");
-
 /**
  * @param {import("./vitest.cjs").Options} [options]
  * @returns {import("vitest/config", { with: { "resolution-mode": "import" } }).Plugin}
@@ -13,13 +11,9 @@ exports.quorate = (options) => ({
   apply: () => process.env.VITEST !== undefined,
   async config(config) {
     const test = (config.test ??= {});
-    if (test.sequence?.hooks === "parallel") {
-      throw new Error('Quorate must be reset before other hooks run. Remove sequence.hooks: "parallel".');
-    }
-    const port = await openPool(options, path.resolve(test.root ?? config.root ?? "."));
-    test.setupFiles = [setup, ...[test.setupFiles ?? []].flat()];
-    test.sequence = { ...test.sequence, setupFiles: "list" };
-    test.provide = { ...test.provide, quoratePool: port };
-    test.globalSetup = [path.join(__dirname, "src", "vitest-check.mjs"), ...[test.globalSetup ?? []].flat()];
+    const file = Reflect.get(config, "configFile");
+    const folder = typeof file === "string" ? path.dirname(file) : (test.root ?? config.root ?? ".");
+    test.provide = { ...test.provide, quoratePool: await openPool(options, folder) };
+    test.globalSetup = [path.join(__dirname, "src", "vitest-projects.mjs"), ...[test.globalSetup ?? []].flat()];
   },
 });

@@ -1,5 +1,5 @@
 export interface Options {
-  /** The path of a seed file, from the root of the project. */
+  /** The path of a seed file, from the folder of the configuration file. */
   seed?: string;
 }
 

@@ -102,14 +102,14 @@ const pools = new Map();
 /**
  * Returns the port of the pool for a seed.
  * @param {{ seed?: string } | undefined} options
- * @param {string} root
+ * @param {string} folder A relative path starts here.
  */
-exports.openPool = (options = {}, root) => {
+exports.openPool = (options = {}, folder) => {
   const { seed, ...others } = options;
   if (typeof options !== "object" || Object.keys(others).length > 0 || typeof (seed ?? "") !== "string") {
     throw new Error(`Quorate's only option is { seed: "PATH" }, but it got ${JSON.stringify(options)}.`);
   }
-  const file = seed === undefined ? undefined : path.resolve(root, seed);
+  const file = seed === undefined ? undefined : path.resolve(folder, seed);
   const port = pools.get(file) ?? new Pool(file).open();
   pools.set(file, port);
   port.catch(() => pools.delete(file));

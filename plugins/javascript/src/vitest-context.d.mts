@@ -1,7 +1,0 @@
-import "vitest";
-
-declare module "vitest" {
-  interface ProvidedContext {
-    quoratePool: number;
-  }
-}

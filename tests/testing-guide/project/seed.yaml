@@ -1,0 +1,2 @@
+redis:
+  keys: { stock: 7 }
