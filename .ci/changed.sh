@@ -50,6 +50,8 @@ run_selected() {
 echo "== selected: ${!filters[*]}"
 mkdir -p "$passes"
 [[ ${filters[*]} != *.Clients.* ]] || step "install the clients' tools" tests/clients/install.sh
+[[ ${filters[*]} != *.PluginTests* ]] ||
+  step "install the test runners" sh -c 'tests/clients/install.sh && tests/testing-guide/install.sh'
 if [ ${#filters[@]} -eq 0 ] || quick_build "${!filters[@]}"; then
   for project in "${!filters[@]}"; do run_selected "$project"; done
 fi

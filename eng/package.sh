@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds what is released into one folder: all packages, with their symbols, and the native binary `quorate` for this machine's system, which needs gcc or clang and some
 # minutes of two cores. The binary comes with its bill of materials, quorate.cdx.json.
+# On Linux with glibc, a run without --only also packs it as a wheel, an npm package and a .NET tool.
 # usage: eng/package.sh [--version VERSION] [--repository-url URL] [--only packages|native] [--work FOLDER | --built] FOLDER
 #   --version         of all of it; default: that of Directory.Build.props. A feed never changes a version that it gave: take a new one each time.
 #   --repository-url  where the sources are; default: git's remote, if there is one
@@ -42,7 +43,8 @@ fi
 mkdir -p "$1" "$work"
 folder=$(realpath "$1")
 work=$(realpath "$work")
-cd "$(dirname "$0")/.."
+scripts=$(realpath "$(dirname "$0")")
+cd "$scripts/.."
 if [ -z "$built" ]; then
   assets=$work/obj/Quorate/project.assets.json
   build() { dotnet "$@" -c Release --artifacts-path "$work" -v quiet -nologo "${properties[@]}"; }
@@ -65,5 +67,8 @@ if [ "$only" != packages ]; then
   build publish src/Quorate --use-current-runtime -p:PublishAot=true -o "$work/native" "${symbols[@]}"
   cp "$work/native/quorate" "$folder/quorate"
   eng/sbom.sh "$folder/quorate" "$assets" >"$folder/quorate.cdx.json"
+fi
+if [ "$only" = all ] && getconf GNU_LIBC_VERSION >/dev/null 2>&1; then
+  "$scripts/package-binary.py" "$folder/quorate" "$folder"
 fi
 ls -l "$folder"

@@ -91,14 +91,15 @@ jobs:
           docker build -f deploy/docker/Dockerfile --build-arg "RELEASE=${GITHUB_REF_NAME#v}" -t "quorate:${GITHUB_REF_NAME#v}" .
           docker run --rm "quorate:${GITHUB_REF_NAME#v}" dev --no-keys --exit-after 0
       # An artifact does not keep file modes, so the binary is in an archive.
-      - name: Archive both, with the SBOM and checksums
+      - name: Archive both, with the SBOM, the binary's packages and checksums
         run: |
           name="quorate-${GITHUB_REF_NAME#v}-$RUNTIME"
           mkdir artifacts/release && cd artifacts/release
           tar -czf "$name.tar.gz" -C ../native quorate -C "$GITHUB_WORKSPACE" LICENSE
           docker save "quorate:${GITHUB_REF_NAME#v}" | gzip >"$name-image.tar.gz"
           cp ../native/quorate.cdx.json "$name.cdx.json"
-          sha256sum -- *.tar.gz *.cdx.json >SHA256SUMS
+          ../../eng/package-binary.py ../native/quorate .
+          sha256sum -- *.tar.gz *.cdx.json *.whl *.tgz *.nupkg >SHA256SUMS
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.runtime }}

@@ -16,6 +16,8 @@ public sealed class SelectionTests
     [InlineData("tests/Quorate.Conformance.Tests/WatchTests.cs", "Conformance House")]
     [InlineData("tests/Shared/S3/ApiServer.cs", "House S3 Server")]
     [InlineData("clients/python/pyproject.toml", "Cli House")]
+    [InlineData("plugins/javascript/src/pool.cjs", "Conformance House")]
+    [InlineData("eng/package-binary.py", "Conformance House")]
     [InlineData("LICENSE", "House")]
     public void A_file_selects_only_the_projects_that_test_it(string path, string projects) =>
         Assert.Equal(projects.Split(' '), Select(path).Select(static line => line.Split('.')[1]).Distinct());
