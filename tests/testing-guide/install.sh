@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 home=/usr/local/lib/testing-guide
-packages="python=3.12 pip boto3=1.43 pytest=8 pytest-xdist=3"
+packages="python=3.12 pip boto3=1.43 pytest=8 pytest-xdist=3 pytest-forked=1.6"
 wanted=$(echo "$packages"; cat package.json package-lock.json | sha256sum)
 [ "$(cat "$home/installed" 2>/dev/null)" != "$wanted" ] || exit 0
 command -v micromamba >/dev/null || { echo "not installed: pytest; install micromamba"; exit 1; }

@@ -15,10 +15,13 @@ const { apply } = require("./variables.cjs");
  * @property {net.Socket} [socket] The cluster is free without one.
  */
 
+/** @type {NodeJS.ProcessEnv | undefined} A second pool must not take the variables of the first for the user's. */
+let usersEnvironment;
+
 class Pool {
   /** @type {Set<Loan>} */
   #loans = new Set();
-  #env = { ...process.env };
+  #env = (usersEnvironment ??= { ...process.env });
   #seed;
 
   /** @param {string | undefined} seed */

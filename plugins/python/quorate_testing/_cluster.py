@@ -1,5 +1,6 @@
 """One process of quorate dev."""
 
+import os
 import shlex
 import subprocess
 import tempfile
@@ -20,6 +21,7 @@ class Cluster:
 
     def __init__(self, seed: Path | None) -> None:
         command = [str(BINARY), "dev", "--print", "env", "--exit-with-parent", "--stop-with-stdin"]
+        self._owner = os.getpid()
         self._errors = tempfile.TemporaryFile()  # noqa: SIM115
         try:
             # In a session of its own, it survives a signal to the runner's group, and can then remove its data.
@@ -49,7 +51,8 @@ class Cluster:
 
     def reset(self) -> None:
         """Returns the cluster to its seed."""
-        if self._process.poll() is not None:
+        # A forked test cannot wait for its parent's child, so poll() would report an exit.
+        if os.getpid() == self._owner and self._process.poll() is not None:
             raise ClusterError(f"Quorate has stopped: {self._exit_reason()}")
         endpoint = self.variables.values["QUORATE_ENDPOINTS"].split(",")[0]
         connection = HTTPConnection(urlsplit(endpoint).netloc, timeout=120)

@@ -16,6 +16,7 @@ public sealed class CarelessProjectTests(PackagedBinary packaged) : IClassFixtur
     [InlineData("vitest run --no-isolate --no-file-parallelism")]
     [InlineData("jest --runInBand --detectOpenHandles --resetModules")]
     [InlineData("jest --workerThreads --maxWorkers 2")]
+    [InlineData("python -m pytest --forked")]
     [InlineData("/usr/bin/env -C tmp jest")]
     [InlineData("/usr/bin/env -C tmp python -m pytest ..")]
     [InlineData("/usr/bin/env -C tmp python -m pytest .. -n 2 --quorate-seed=../seed.yaml")]
