@@ -20,7 +20,7 @@ public sealed class TestingGuideTests(PackagedBinary packaged) : IClassFixture<P
     [InlineData("uv pip install --offline --no-cache")]
     public void The_example_for_pytest_passes(string install)
     {
-        Write("test_invoices.py", Block("python", 0));
+        Write("test_reports.py", Block("python", 0));
         Write("seed.yaml", Block("yaml", 0));
         string commands = Block("sh", 0).Replace("\npytest", "\npython -m pytest", StringComparison.Ordinal)
             .Replace("pip install pytest boto3", install, StringComparison.Ordinal);
