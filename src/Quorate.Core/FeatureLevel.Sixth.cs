@@ -28,6 +28,12 @@ public static partial class FeatureLevel
     /// <summary>A Kafka batch does not overtake one that came before its topic existed.</summary>
     public const int EarlyBatches = SixthRelease;
 
+    /// <summary>A new schema has an outline and one numbering of its messages, and an import takes more.</summary>
+    public const int SchemaOutlines = SixthRelease;
+
+    /// <summary>The registry has more settings, and those of a subject outlive its soft deletion.</summary>
+    public const int RegistrySettings = SixthRelease;
+
     // Redis.
 
     /// <summary>A pipeline can end before an empty blocking pop or an expensive read.</summary>

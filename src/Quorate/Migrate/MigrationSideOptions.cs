@@ -18,9 +18,10 @@ internal sealed class MigrationSideOptions
     /// <param name="name">Of the side: from or to.</param>
     /// <param name="description">What its URLs are.</param>
     /// <param name="rights">What its user must be allowed to.</param>
-    public MigrationSideOptions(string name, string description, string rights)
+    /// <param name="isRequired">False if the command can run without this side.</param>
+    public MigrationSideOptions(string name, string description, string rights, bool isRequired = true)
     {
-        _urls = new Option<string>("--" + name) { Description = description, HelpName = "addresses", Required = true };
+        _urls = new("--" + name) { Description = description, HelpName = "addresses", Required = isRequired };
         _cacert = new Option<string?>($"--{name}-cacert")
         {
             Description = $"CA certificates (PEM) that verify the --{name} server.",
@@ -45,7 +46,18 @@ internal sealed class MigrationSideOptions
 
     /// <summary>Gives a verb these options.</summary>
     public void AddTo(Verb verb) => verb.AddGroup(
-        Name == "--from" ? "Source options" : "Destination options", _urls, _cacert, _cert, _key, _user);
+        Name switch
+        {
+            "--from" => "Source options",
+            "--to" => "Destination options",
+            "--from-registry" => "Source registry options",
+            _ => "Destination registry options",
+        },
+        _urls, _cacert, _cert, _key, _user);
+
+    /// <summary>True if the command line has one of these options.</summary>
+    public bool IsUsed(ParseResult parsed) =>
+        new Option[] { _urls, _cacert, _cert, _key, _user }.Any(option => parsed.GetResult(option) is not null);
 
     /// <summary>The option with the URLs.</summary>
     public string Name => _urls.Name;

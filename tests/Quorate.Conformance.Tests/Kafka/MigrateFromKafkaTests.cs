@@ -45,6 +45,57 @@ public sealed class MigrateFromKafkaTests
         Assert.Equal(3, Tool.Quorate([.. migrate, "--until-caught-up", "--topics", "later"]).ExitCode);
     }
 
+    [Fact]
+    public async Task The_registry_is_copied_with_its_ids_deletions_and_settings()
+    {
+        const string Address = """{"schema":"{\"type\":\"fixed\",\"name\":\"a-b.Address\",\"size\":1}"}""";
+        const string Order =
+            """{"schema":"[\"a-b.Address\"]","references":[{"name":"a","subject":"z/address","version":1}]}""";
+        using var source = new KafkaCluster(1, hasRegistry: true);
+        using var target = new KafkaCluster(1, hasRegistry: true);
+        using var http = new HttpClient();
+        Stream(source, "create orders");
+        Stream(target, "create other");
+        await CallAsync(source, "PUT /config", """{"compatibility":"NONE","validateNewSchemas":false}""");
+        await CallAsync(source, "POST /subjects/z%2Faddress/versions", Address);
+        await CallAsync(source, "POST /subjects/orders-value/versions", Order);
+        await CallAsync(source, "POST /subjects/orders-value/versions", """{"schema":"\"int\""}""");
+        await CallAsync(source, "PUT /config/orders-value", """{"compatibility":"FULL"}""");
+        await CallAsync(source, "DELETE /subjects/orders-value/versions/1");
+        string[] migrate =
+        [
+            "migrate", "from-kafka", "--from", source.Brokers, "--to", target.Brokers, "--until-caught-up",
+            "--from-registry", source.Registries[0], "--to-registry", target.Registries[0],
+        ];
+        Assert.Equal(2, Tool.Quorate(migrate[..^2]).ExitCode);
+        Assert.EndsWith("3 schema versions", Tool.Quorate(migrate).Succeeded().Trim(), StringComparison.Ordinal);
+
+        // A second run copies what has changed.
+        await CallAsync(source, "DELETE /subjects/z%2Faddress");
+        Tool.Quorate(migrate).Succeeded();
+        string[] reads =
+            ["schemas?deleted=true", "config", "config/orders-value", "mode/orders-value?defaultToGlobal=true"];
+        foreach (string path in reads)
+        {
+            Assert.Equal(await CallAsync(source, $"GET /{path}"), await CallAsync(target, $"GET /{path}"));
+        }
+
+        await CallAsync(source, "POST /subjects/s/versions", """{"schema":"\"int\""}""");
+        await CallAsync(target, "POST /subjects/s/versions", """{"schema":"\"long\""}""");
+        Assert.Equal(3, Tool.Quorate(migrate).ExitCode);
+
+        async Task<string> CallAsync(KafkaCluster kafka, string line, string body = "")
+        {
+            string[] parts = line.Split(' ');
+            using var request = new HttpRequestMessage(new(parts[0]), kafka.Registries[0] + parts[1]);
+            request.Content = body.Length == 0 ? null : new StringContent(body);
+            using HttpResponseMessage response = await http.SendAsync(request, TestContext.Current.CancellationToken);
+            string text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
+            Assert.True(response.IsSuccessStatusCode, text);
+            return text;
+        }
+    }
+
     private static void WaitUntilFollowing(RunningTool tool) =>
         Eventually.True(() => tool.Error.Contains("following", StringComparison.Ordinal), detail: () => tool.Error);
 

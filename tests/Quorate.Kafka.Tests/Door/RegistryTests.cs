@@ -130,6 +130,40 @@ public sealed class RegistryTests : IDisposable
     }
 
     [Theory]
+    [InlineData(FeatureLevel.FifthRelease, "error 40408")]
+    [InlineData(FeatureLevel.SixthRelease, "{'compatibilityLevel':'FULL'}")]
+    public async Task Settings_outlive_a_soft_deletion(int level, string expected)
+    {
+        _door.Node.Level = level;
+        await _client.AskAsync("PUT /config/s", "{'compatibility':'FULL'}");
+        await _client.RegisterAsync("s", Empty);
+        await _client.ExpectAsync("[1]", "DELETE /subjects/s");
+        await _client.ExpectAsync(expected, "GET /config/s");
+        await _client.ExpectAsync("[1]", "DELETE /subjects/s?permanent=true");
+        await _client.ExpectAsync("error 40408", "GET /config/s");
+    }
+
+    [Fact]
+    public async Task The_default_mode_can_override_that_of_a_subject()
+    {
+        const string Override = "{'mode':'READONLY_OVERRIDE'}";
+        _door.Node.Level = FeatureLevel.FifthRelease;
+        await _client.ExpectAsync("error 42205", "PUT /mode", Override);
+        _door.Node.Level = FeatureLevel.Newest;
+        await _client.AskAsync("PUT /mode/s", "{'mode':'READWRITE'}");
+        await _client.ExpectAsync(Override, "PUT /mode", Override);
+        await _client.ExpectAsync("error 42205", Register, Body(Empty));
+    }
+
+    [Fact]
+    public async Task A_console_can_identify_the_registry()
+    {
+        string scope = await _client.FieldAsync("scope", "GET /v1/metadata/id");
+        Assert.Contains(_door.Keyspace.ClusterId, scope, StringComparison.Ordinal);
+        Assert.Matches(@"^\d+\.\d+\.\d+$", await _client.FieldAsync("version", "GET /v1/metadata/version"));
+    }
+
+    [Theory]
     [InlineData(Register, WithInt, "error 409")]
     [InlineData(Register, WithText, "id")]
     [InlineData("PUT /config", "{'compatibility':'BACKWARD_TRANSITIVE'}", "error 409")]
@@ -334,10 +368,11 @@ public sealed class RegistryTests : IDisposable
         await _client.RegisterAsync("s", Referring, Reference);
         await _client.AskAsync("PUT /config/s", "{'normalize':false}");
         using IReadView view = _door.Keyspace.ReadNow()!;
-        Assert.Equal("cfiruv", string.Concat(SchemaRows.Scan(view, [0x03, SchemaRows.Kind], static row =>
+        Assert.Equal("cfioruv", string.Concat(SchemaRows.Scan(view, [0x03, SchemaRows.Kind], static row =>
         {
             Assert.True(DumpedRows.IsWellFormed(row.Key, row.Value));
-            Assert.Equal(FeatureLevel.FifthRelease, DumpedRows.LevelOf(row.Key, row.Value));
+            int level = row.Key[2] == 'o' ? FeatureLevel.SixthRelease : FeatureLevel.FifthRelease;
+            Assert.Equal(level, DumpedRows.LevelOf(row.Key, row.Value));
             return (char)row.Key[2];
         }).Distinct()));
         Assert.False(DumpedRows.IsWellFormed(SchemaRows.Schema(1), [1, 2, 3]));

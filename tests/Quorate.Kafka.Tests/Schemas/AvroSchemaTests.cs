@@ -6,6 +6,9 @@ namespace Quorate.Kafka.Tests.Schemas;
 
 public sealed class AvroSchemaTests
 {
+    private const string Decimal = "{'type':'bytes','logicalType':'decimal',";
+    private const string Millis = "{'type':'long','logicalType':'timestamp-millis'}";
+
     [Fact]
     public void The_canonical_form_is_that_of_Java_and_the_normalized_one_sorts()
     {
@@ -36,7 +39,20 @@ public sealed class AvroSchemaTests
     public void An_invalid_field_is_refused(string fields, string reason) => AssertRefused(reason, () => With(fields));
 
     [Theory]
-    [InlineData("'double'", "['int','long','float']", null)]
+    [InlineData("'double'", "['int','float']", null)]
+    [InlineData("'double'", "'long'", "TYPE_NARROWED")]
+    [InlineData("'string'", "'bytes'", "TYPE_NARROWED")]
+    [InlineData("['float','long']", "'int'", "TYPE_NARROWED")]
+    [InlineData("['float','int']", "'int'", null)]
+    [InlineData(Decimal + "'precision':9,'scale':4}", Decimal + "'precision':9,'scale':2}", "LOGICAL_TYPE")]
+    [InlineData(Decimal + "'precision':8}", Decimal + "'precision':9}", "lower precision")]
+    [InlineData(Decimal + "'precision':9}", Decimal + "'precision':8,'scale':0}", null)]
+    [InlineData(Decimal + "'precision':9}", "'bytes'", "LOGICAL_TYPE")]
+    [InlineData($"['null',{Millis}]", "{'type':'long','logicalType':'timestamp-micros'}", "LOGICAL_TYPE")]
+    [InlineData(Millis, "{'type':'int','logicalType':'date'}", "LOGICAL_TYPE")]
+    [InlineData(Millis, "{'type':'long','connect.name':'io.debezium.time.MicroTimestamp'}", "LOGICAL_TYPE")]
+    [InlineData(Millis, "{'type':'long','connect.name':'io.debezium.time.Timestamp'}", null)]
+    [InlineData(Millis, "'long'", null)]
     [InlineData("'int'", "'long'", "TYPE_MISMATCH")]
     [InlineData("['null','bytes']", "'string'", null)]
     [InlineData("['null','int']", "['int','string']", "MISSING_UNION_BRANCH")]
@@ -55,6 +71,7 @@ public sealed class AvroSchemaTests
     [InlineData("{'name':'c','type':'int'}", "READER_FIELD_MISSING_DEFAULT_VALUE at R.c")]
     [InlineData("{'name':'c','type':['int','null'],'default':null}", null)]
     [InlineData("{'name':'c','type':'int','aliases':['a']}", null)]
+    [InlineData("{'name':'c','type':'int','aliases':['a']},{'name':'a','type':'int'}", "ALIAS_HIDES_FIELD")]
     [InlineData("{'name':'b','type':'int','aliases':['a']}", "cannot be decided")]
     public void Fields_are_resolved(string fields, string? problem) =>
         AssertProblem(problem, With(fields), With("{'name':'a','type':'int'},{'name':'b','type':'int'}"));

@@ -8,6 +8,8 @@ public sealed class JsonSchemaTests
 {
     private const string Modern = "'$schema':'https://json-schema.org/draft/2020-12/schema'";
     private const string Closed = "'additionalProperties':false";
+    private const string Tree = Modern + ",'$dynamicAnchor':'n','items':{'$dynamicRef':'#n'";
+    private const string Unevaluated = Modern + ",'unevaluatedItems':false";
     private const string HasA = "'properties':{'a':{'type':'string'}}";
 
     [Fact]
@@ -50,7 +52,20 @@ public sealed class JsonSchemaTests
     [InlineData(Closed, $"{HasA},{Closed}", "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL")]
     [InlineData(Closed, "'type':'object'", "ADDITIONAL_PROPERTIES_REMOVED")]
     [InlineData($"{HasA},'required':['a']", HasA, "REQUIRED_ATTRIBUTE_ADDED")]
-    [InlineData("'properties':{'a':{'default':1}},'required':['a']", HasA, null)]
+    [InlineData("'properties':{'a':{'default':1}},'required':['a']", HasA, "REQUIRED_ATTRIBUTE_ADDED")]
+    [InlineData("'enum':['a','b']", "'const':'a'", null)]
+    [InlineData("'type':['string','null'],'enum':['a',null]", "'type':'string','enum':['a']", null)]
+    [InlineData("'type':['string','null'],'enum':['b',null]", "'type':'string','enum':['a']", "COMBINED_TYPE")]
+    [InlineData("'oneOf':[{'type':'null'},{'type':'string'}]", "'type':['string','null']", null)]
+    [InlineData("'oneOf':[{'type':'integer'},{'type':'number'}]", "'type':'integer'", "ONE_OF_OVERLAPS")]
+    [InlineData("'oneOf':[{'const':1},{'enum':[1,2]}]", "'oneOf':[{'const':1},{'const':2}]", "ONE_OF_OVERLAPS")]
+    [InlineData("'oneOf':[{'const':0},{'const':1},{'const':2}]", "'oneOf':[{'const':1},{'const':2}]", null)]
+    [InlineData("'format':'date'", "'format':'time'", "FORMAT_CHANGED")]
+    [InlineData("'title':'io.debezium.time.Date','minimum':0", "'title':'io.debezium.time.Time','minimum':0", "unit")]
+    [InlineData(Tree + ",'description':'new'}", Tree + "}", null)]
+    [InlineData(Tree + "},'maxItems':1", Tree + "}", "MAX_ITEMS_ADDED")]
+    [InlineData(Unevaluated, Unevaluated + ",'if':{'prefixItems':[true]}", "beside unevaluatedItems")]
+    [InlineData("'items':false", Unevaluated + ",'if':{'prefixItems':[true]}", "beside unevaluatedItems")]
     [InlineData("'dependencies':{'a':['b','c']}", "'dependencies':{'a':['b']}", "'c'")]
     [InlineData($"{Modern},'prefixItems':[{{}},{{'type':'null'}}]", "'items':[{}],'additionalItems':false", null)]
     [InlineData("'items':[{},{'type':'null'}]", "'items':[{}]", "#/items/1")]

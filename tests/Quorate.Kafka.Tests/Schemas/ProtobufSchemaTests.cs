@@ -85,13 +85,23 @@ public sealed class ProtobufSchemaTests
     public void An_invalid_message_is_refused(string body, string reason) => AssertRefused(reason, () => Message(body));
 
     [Theory]
-    [InlineData("edition = '2023';", "editions are not supported")]
+    [InlineData("edition = '2001';", "the edition 2023")]
     [InlineData("import 'order.proto';", "reads no files")]
     [InlineData("nonsense", "neither .proto text nor")]
     public void An_invalid_file_is_refused(string text, string reason) => AssertRefused(reason, () => Proto(text));
 
     [Theory]
-    [InlineData("bool b = 1; M c = 3;", "uint64 a = 1; M b = 2;", null)]
+    [InlineData("uint64 c = 1; M d = 3;", "bool a = 1; M b = 2;", null)]
+    [InlineData("int32 a = 1;", "int64 a = 1;", "FIELD_TYPE_NARROWED")]
+    [InlineData("uint64 a = 1;", "int32 a = 1;", "FIELD_TYPE_NARROWED")]
+    [InlineData("string a = 1;", "bytes a = 1;", "FIELD_TYPE_NARROWED")]
+    [InlineData("string a = 1;", "repeated string a = 1;", "FIELD_LABEL_CHANGED")]
+    [InlineData("repeated string a = 1;", "string a = 1;", null)]
+    [InlineData("M a = 2; M b = 1;", "M a = 1; M b = 2;", "FIELD_NUMBER_CHANGED")]
+    [InlineData("reserved 1; M a = 2;", "M a = 1;", null)]
+    [InlineData("M old = 1; M a = 2;", "M a = 1;", null)]
+    [InlineData("E a = 1; enum E { A = 0; B = 2; }", "E a = 1; enum E { A = 0; B = 1; }", "ENUM_CONST_CHANGED")]
+    [InlineData("E a = 1; enum E { A = 0; }", "E a = 1; enum E { A = 0; B = 1; }", null)]
     [InlineData("sint32 a = 1;", "int32 a = 1;", "FIELD_SCALAR_KIND_CHANGED at M.a")]
     [InlineData("M a = 1;", "bytes a = 1;", "FIELD_KIND_CHANGED")]
     [InlineData("N a = 1; message N {}", "M a = 1;", "FIELD_NAMED_TYPE_CHANGED")]
@@ -106,6 +116,36 @@ public sealed class ProtobufSchemaTests
     [InlineData("", "oneof o { M a = 1; M b = 2; }", null)]
     public void Messages_are_compared(string reader, string writer, string? problem) =>
         AssertProblem(problem, Message(reader), Message(writer));
+
+    [Theory]
+    [InlineData("required string a = 1;", "optional string a = 1;", "REQUIRED_FIELD_ADDED")]
+    [InlineData("optional int32 a = 1 [default = 1];", "optional int32 a = 1;", "FIELD_DEFAULT_CHANGED")]
+    [InlineData("optional int32 a = 1 [default = 0];", "optional bool a = 1;", null)]
+    [InlineData("optional E a = 1; enum E { A = 0; }", "optional E a = 1; enum E { A = 0; B = 1; }", "CONST_REMOVED")]
+    [InlineData("extend M { optional float e = 9; }", "extend M { optional bool e = 9; }", "KIND_CHANGED")]
+    public void Messages_of_proto2_are_compared(string reader, string writer, string? problem) => AssertProblem(
+        problem, Proto($"message M {{ extensions 9; {reader} }}"), Proto($"message M {{ extensions 9; {writer} }}"));
+
+    [Theory]
+    [InlineData(
+        "edition = '2023'; message M { reserved b; M a = 1 [features.field_presence = LEGACY_REQUIRED]; M c = 2; }",
+        "message M { reserved 'b'; required M a = 1; optional M c = 2; }")]
+    [InlineData(
+        "message M { optional uint32 a = 1 [default = -1]; }",
+        "message M { optional uint32 a = 1 [default = 4294967295]; }")]
+    [InlineData(
+        "package google.protobuf; message M { optional M a = 1 [edition_defaults = { edition: '2023' }]; }",
+        "package google.protobuf; message M { optional M a = 1; }")]
+    public void Other_notations_become_plain_proto2(string text, string plain) =>
+        Assert.Equal(Proto(plain).Canonical, Proto(text).Canonical);
+
+    [Fact]
+    public void Only_the_file_of_Confluent_declares_its_options() => Assert.Contains(
+        "import \"confluent/meta.proto\"",
+        Proto3(
+            "import 'event_meta.proto'; option (confluent.file_meta).doc = 'a';",
+            new SchemaReference("event_meta.proto", Message(""))).Canonical,
+        StringComparison.Ordinal);
 
     [Fact]
     public void Packages_required_fields_and_imported_messages_are_compared()

@@ -25,7 +25,7 @@ internal static class Samples
         Schema.Parse(SchemaType.Json, Quoted(text), references).Validate();
 
     public static Schema Proto(string text, params SchemaReference[] references) =>
-        Schema.Parse(SchemaType.Protobuf, text, references);
+        Schema.Parse(SchemaType.Protobuf, text, references).Validate();
 
     public static Schema Proto3(string text, params SchemaReference[] references) =>
         Proto($"syntax = 'proto3'; {text}", references);

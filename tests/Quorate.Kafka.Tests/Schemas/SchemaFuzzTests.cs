@@ -74,6 +74,10 @@ public sealed partial class SchemaFuzzTests
             {
                 if (UnlessRefused(() => Schema.Parse(original.Type, text, [])) is not { } schema) { return; }
                 Assert.Equal(schema.Canonical, Schema.Parse(schema.Type, schema.Canonical, []).Canonical);
+                _ = schema.Outline(new());
+                _ = schema.Format("serialized", new());
+                _ = schema.ProblemsReading(original).Concat(original.ProblemsReading(schema));
+                _ = UnlessRefused(() => schema.Decode(new byte[] { 0, 8, 1, 0x12, 0 }));
                 if (UnlessRefused(() => schema.Validate()) is null) { return; }
                 accepted++;
                 Check(schema, original, random);
@@ -93,6 +97,9 @@ public sealed partial class SchemaFuzzTests
         Assert.Equal(schema.Normalized, stored.Normalized);
         Assert.Equal(schema.Normalized, sorted.Normalized);
         Assert.Empty(sorted.ProblemsReading(stored));
+        Schema sent = Schema.Parse(schema.Type, schema.Serialized, []);
+        Schema kept = Schema.Parse(schema.Type, sent.TextToStore(random.Next(2) == 0, false, new()), []);
+        Assert.True(sent.Matches(kept, mayAddHints: false, new()) && sent.HasIndexesOf(kept, senderNormalizes: false));
         Assert.Equal(schema.ProblemsReading(original).Count == 0, sorted.ProblemsReading(original).Count == 0);
         Assert.Equal(original.ProblemsReading(schema).Count == 0, original.ProblemsReading(sorted).Count == 0);
         for (int length = 0; length < 10; length++)

@@ -58,6 +58,7 @@ internal static class DumpedRows
             return FeatureLevel.EarlyBatches;
         }
 
+        if (row is [0x03, SchemaRows.Kind, ..]) { return SchemaRows.LevelOf(row, value); }
         bool isOfFifthRelease = row switch
         {
             [0x02, _, _, (byte)'o', ..] =>
@@ -65,7 +66,7 @@ internal static class DumpedRows
             [0x02, _, _, (byte)'i', ..] => ProducerState.Read(value).Gap is not null,
             [0x02, _, _, (byte)'t', ..] => Segment.Read(value).ReleasedBytes > 0,
             [0x02, _, _, (byte)'p', ..] => Partition.Read(number: 0, value).QuotaLimit is not null,
-            [0x03, (byte)'d' or (byte)'v'] or [0x03, (byte)'k' or SchemaRows.Kind, ..] => true,
+            [0x03, (byte)'d' or (byte)'v'] or [0x03, (byte)'k', ..] => true,
             [0x03, (byte)'t', ..] =>
                 Topic.Read(StreamRows.TopicIn(row), value).Settings.ContainsKey(TopicHash.SettingName),
             _ => false,

@@ -134,7 +134,7 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     public bool NeedsQuota(ReadOnlySpan<byte> command) => NumberOf(command, out ByteReader rest) switch
     {
         Produce.Number => Produce.NeedsQuota(rest),
-        RegisterSchema.Number => true,
+        RegisterSchema.Number or RegisterSchema.OutlinedNumber => true,
         ConfigureSubject.Number => ConfigureSubject.NeedsQuota(rest),
         CreateTopic.Number or AddPartitions.Number or ImportBatches.Number or Groups.GroupSettings.Number => true,
         _ => false,

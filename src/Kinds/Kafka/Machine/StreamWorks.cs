@@ -66,6 +66,8 @@ internal static class StreamWorks
         (DeleteAcls.Number, DeleteAcls.Apply),
         (ChangeScram.Number, ChangeScram.Apply),
         (RegisterSchema.Number, RegistryReply.WorkOf(RegisterSchema.Apply)),
+        (RegisterSchema.OutlinedNumber,
+            RegistryReply.WorkOf(RegisterSchema.ApplyOutlined, FeatureLevel.SchemaOutlines)),
         (DeleteSchemas.Number, RegistryReply.WorkOf(DeleteSchemas.Apply)),
         (ConfigureSubject.Number, RegistryReply.WorkOf(ConfigureSubject.Apply)),
         (CopyTopics.Number, CopyTopics.Apply),

@@ -44,8 +44,11 @@ public sealed class Schema
     /// <summary>The canonical text, with everything sorted whose order has no meaning.</summary>
     public string Normalized => _parsed.Normalized;
 
-    /// <summary>A FileDescriptorProto in base64 for Protobuf, and the canonical text otherwise.</summary>
+    /// <summary>The descriptor of protoc in base64 for Protobuf, and the canonical text otherwise.</summary>
     public string Serialized => _parsed is ProtoSchema proto ? proto.Serialize() : Canonical;
+
+    /// <summary>True if a Protobuf message has one index in the text, and another in protoc's descriptor.</summary>
+    public bool HasAmbiguousIndexes => _parsed is ProtoSchema { HasAmbiguousIndexes: true };
 
     /// <summary>Parses a schema. Protobuf may be text or a FileDescriptorProto in base64.</summary>
     /// <exception cref="SchemaException">The schema is unreadable or exceeds a limit.</exception>
@@ -87,13 +90,55 @@ public sealed class Schema
             new(reached.Select(static one => KeyValuePair.Create(one.Name, (T)one.Schema._parsed)));
     }
 
-    /// <summary>Returns this schema, unless it has a flaw that only an imported one may have.</summary>
+    /// <summary>Returns this schema, unless it has a flaw that the earlier version does not have.</summary>
     /// <exception cref="SchemaException">The schema is invalid or exceeds a limit.</exception>
-    public Schema Validate(SchemaMemory? memory = null)
+    public Schema Validate(SchemaMemory? memory = null, Schema? earlier = null)
     {
-        _parsed.Validate(memory ?? new());
+        memory ??= new();
+        _parsed.FindFlaws(memory).Refuse(earlier?._parsed.FindFlaws(memory));
         return this;
     }
+
+    /// <summary>True if the schema has a flaw that <see cref="Validate"/> refuses.</summary>
+    public bool HasFlaws(SchemaMemory memory) => !_parsed.FindFlaws(memory).IsEmpty;
+
+    /// <summary>Returns the text to store, in which each Protobuf message has the index that its sender uses.</summary>
+    /// <param name="sorts">True for the normalized form.</param>
+    /// <param name="senderNormalizes">True if the client has asked for normalization.</param>
+    /// <param name="memory">Counts the work.</param>
+    public string TextToStore(bool sorts, bool senderNormalizes, SchemaMemory memory) =>
+        _parsed is ProtoSchema proto ? proto.TextToStore(sorts, senderNormalizes, memory)
+        : sorts ? Normalized : Canonical;
+
+    /// <summary>Returns a text that is equal for all schemas that match each other.</summary>
+    public string Outline(SchemaMemory memory) => _parsed.Outline(hasHints: false, memory);
+
+    /// <summary>True if this schema is another form of a stored one.</summary>
+    /// <param name="stored">The stored schema.</param>
+    /// <param name="mayAddHints">True if this one may also have what generated code adds.</param>
+    /// <param name="memory">Counts the work.</param>
+    public bool Matches(Schema stored, bool mayAddHints, SchemaMemory memory)
+    {
+        if (stored.Type != Type) { return false; }
+        string wanted = stored._parsed.Outline(hasHints: true, memory);
+        return wanted == _parsed.Outline(hasHints: true, memory)
+            || (mayAddHints && _parsed is not ProtoSchema { IsDescriptor: false } && wanted == Outline(memory));
+    }
+
+    /// <summary>True if the sender's indexes name the same messages in a stored schema that matches.</summary>
+    public bool HasIndexesOf(Schema stored, bool senderNormalizes) => _parsed is not ProtoSchema proto
+        || proto.Indexes(senderNormalizes).SequenceEqual(((ProtoSchema)stored._parsed).Indexes(false));
+
+    /// <summary>Returns the text in one of Confluent's formats, or null if that leaves the text as it is.</summary>
+    /// <param name="format">The name of the format.</param>
+    /// <param name="memory">Counts the work.</param>
+    public string? Format(string format, SchemaMemory memory) => (format, _parsed) switch
+    {
+        ("serialized", ProtoSchema proto) => proto.SerializeWithIndexesOfText(),
+        ("ignore_extensions", ProtoSchema proto) => proto.WithoutExtensions(memory),
+        ("resolved", AvroSchema avro) => avro.Resolved(),
+        _ => null,
+    };
 
     /// <summary>Lists why this schema cannot read the writer's data, or why that cannot be decided.</summary>
     public IReadOnlyList<string> ProblemsReading(Schema writer, SchemaMemory? memory = null)

@@ -119,12 +119,12 @@ internal sealed class RecordDecoder(StreamCall call, HttpClient registry, int ma
     }
 
     private Task<Schema?> FindAsync(string path) =>
-        _schemas.TryGetValue(path, out Task<Schema?>? known) ? known : _schemas[path] = LoadAsync(path);
+        _schemas.TryGetValue(path, out Task<Schema?>? known) ? known : _schemas[path] = LoadAsync(path, "");
 
-    private async Task<Schema?> LoadAsync(string path)
+    private async Task<Schema?> LoadAsync(string path, string format)
     {
-        using HttpResponseMessage response =
-            await registry.GetAsync(new Uri($"http://registry/{path}?deleted=true"), call.Stop).ConfigureAwait(false);
+        var address = new Uri($"http://registry/{path}?deleted=true&format={format}");
+        using HttpResponseMessage response = await registry.GetAsync(address, call.Stop).ConfigureAwait(false);
         if (response.StatusCode == HttpStatusCode.NotFound) { return null; }
         JsonNode found = JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(call.Stop).ConfigureAwait(false))!;
         string text = (string?)found["schema"] ?? throw new HttpRequestException((string?)found["message"]);
@@ -140,6 +140,10 @@ internal sealed class RecordDecoder(StreamCall call, HttpClient registry, int ma
         long before = _memory.Bytes;
         Schema schema = Schema.Parse(SchemaLoader.TypeOf((string)found["schemaType"]!), text, references, _memory);
         Charge(_memory.Bytes - before);
-        return schema;
+
+        // The registry's descriptor has the indexes that the records of this id have.
+        return format.Length == 0 && schema.HasAmbiguousIndexes && !schema.HasFlaws(_memory)
+            ? await LoadAsync(path, "serialized").ConfigureAwait(false)
+            : schema;
     }
 }

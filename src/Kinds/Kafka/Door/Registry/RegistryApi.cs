@@ -41,6 +41,8 @@ internal sealed record RegistryApi(
         new("DescribeRegistry", "GET /", static call => call.Reply("{}"), AuditClass.Session),
         new("DescribeRegistry", "GET /contexts", static call => call.Reply("[\".\"]"), AuditClass.Session),
         new("DescribeRegistry", "GET /schemas/types", SchemaLists.TypesAsync, AuditClass.Session),
+        new("DescribeRegistry", "GET /v1/metadata/id", RegistryMetadata.IdAsync, AuditClass.Session),
+        new("DescribeRegistry", "GET /v1/metadata/version", RegistryMetadata.VersionAsync, AuditClass.Session),
         .. Settings("/config", isMode: false), .. Settings("/config/{subject}", isMode: false),
         .. Settings("/mode", isMode: true), .. Settings("/mode/{subject}", isMode: true),
     ];

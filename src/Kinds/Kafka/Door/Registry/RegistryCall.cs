@@ -96,6 +96,16 @@ internal sealed class RegistryCall(
         if (!May(subject, operation)) { throw new RegistryException(RegistryReply.Denied(operation, subject)); }
     }
 
+    /// <summary>Refuses the request until all members know a feature.</summary>
+    public void DemandLevel(int level, string feature)
+    {
+        if (session.Keyspace.Node.Level < level)
+        {
+            throw new RegistryException(
+                RegistryError.NotPermitted, $"{feature} needs the feature level {level}. Upgrade all members first.");
+        }
+    }
+
     /// <summary>Runs long work in the keyspace's turn at the processors.</summary>
     public ValueTask<T> ComputeAsync<T>(Func<T> work) =>
         session.Keyspace.Turns.RunOnceAsync(work, session.Transport.Gone);

@@ -22,8 +22,14 @@ internal static class SchemaChecks
     public static async ValueTask LookUpAsync(RegistryCall call)
     {
         List<SubjectVersion> versions = SchemaReads.VersionsOf(call);
-        SubjectVersion found = await FindAsync(call, versions).ConfigureAwait(false)
-            ?? throw new RegistryException(RegistryError.SchemaNotFound, "Schema not found");
+        SentSchema sent = await SentSchema.ReadAsync(call, isLookup: true).ConfigureAwait(false);
+        var search = new SchemaSearch(call, sent, isLookup: true);
+        SubjectVersion found = await search.FindAsync(versions).ConfigureAwait(false) ?? throw new RegistryException(
+            RegistryError.SchemaNotFound,
+            search.Misnumbered is not { } near ? "Schema not found"
+            : $"Schema not found. Version {near.Number} numbers its nested messages differently, so consumers would "
+                + "read one as another. Register the schema as this client sends it, or declare the nested messages "
+                + "before the maps and groups.");
         await SchemaReads.ReplyAsync(call, found.Id, found).ConfigureAwait(false);
     }
 
@@ -39,6 +45,7 @@ internal static class SchemaChecks
             _ => [SchemaReads.VersionOf(call)],
         };
         SentSchema sent = await SentSchema.ReadAsync(call).ConfigureAwait(false);
+        await sent.ValidateAsync().ConfigureAwait(false);
         List<string> problems = await ProblemsAsync(call, sent, settings, compared).ConfigureAwait(false);
         call.Json.WriteStartObject();
         call.Json.WriteBoolean("is_compatible", problems.Count == 0);
@@ -56,12 +63,23 @@ internal static class SchemaChecks
     {
         call.Demand(call.Subject, AclOperation.Write);
         SentSchema sent = await SentSchema.ReadAsync(call).ConfigureAwait(false);
-        var command = new RegisterSchema(
-            call.Subject, sent.Stored, Math.Max(0, call.Body.Number("id") ?? 0),
-            Math.Max(0, call.Body.Number("version") ?? 0));
+        var settings = SubjectSettings.Effective(call.View, call.Subject);
+
+        // Outside an import, clients send 0 for no id.
+        int? id = call.Body.Number("id");
+        if (id < (settings.Mode == SubjectSettings.Import && sent.HasOutline ? 0 : 1)) { id = null; }
+        var command = new RegisterSchema(call.Subject, sent.Stored, id, Math.Max(0, call.Body.Number("version") ?? 0));
         List<SubjectVersion> versions = [.. SchemaQueries.Versions(call.View, call.Subject)];
-        if (versions.FindLast(command.IsMetBy) is { } known) { return Reply(known.Id, known.Number); }
-        if (SubjectSettings.Effective(call.View, call.Subject) is { Mode: SubjectSettings.ReadWrite } settings)
+        List<SubjectVersion> wanted = versions.FindAll(command.Accepts);
+        var search = new SchemaSearch(call, sent, isLookup: false);
+        if (await search.FindAsync(wanted).ConfigureAwait(false) is { } known)
+        {
+            return Reply(known.Id, known.Number, known.Fingerprint);
+        }
+
+        await sent.ValidateAsync().ConfigureAwait(false);
+        if (sent.HasOutline) { command = command with { Outline = await sent.OutlineAsync().ConfigureAwait(false) }; }
+        if (settings.Mode == SubjectSettings.ReadWrite)
         {
             SubjectVersion[] compared = [.. settings.Compared(versions)];
             if (await ProblemsAsync(call, sent, settings, compared).ConfigureAwait(false) is [_, ..] problems)
@@ -76,9 +94,9 @@ internal static class SchemaChecks
         }
 
         RegistryReply reply = await call.ProposeAsync(command.Write).ConfigureAwait(false);
-        return reply.Error != RegistryError.Stale && Reply(reply.Numbers[0], reply.Numbers[1]);
+        return reply.Error != RegistryError.Stale && Reply(reply.Numbers[0], reply.Numbers[1], sent.Stored.Fingerprint);
 
-        bool Reply(int id, int version)
+        bool Reply(int id, int version, UInt128 fingerprint)
         {
             call.Details.AddRange(new("id", id), new("version", version));
             call.Json.WriteStartObject();
@@ -86,31 +104,12 @@ internal static class SchemaChecks
             if (call.Head.Header("confluent-accept-unknown-properties") is not null)
             {
                 call.Json.WriteNumber("version", version);
-                call.Json.WriteString("guid", new Guid(Fingerprints.BytesOf(command.Schema.Fingerprint)));
+                call.Json.WriteString("guid", new Guid(Fingerprints.BytesOf(fingerprint)));
             }
 
             call.Json.WriteEndObject();
             return true;
         }
-    }
-
-    // A serializer derives its text from generated code, so it may differ in form from the file that was registered.
-    private static async ValueTask<SubjectVersion?> FindAsync(RegistryCall call, List<SubjectVersion> versions)
-    {
-        SentSchema sent = await SentSchema.ReadAsync(call, isLookup: true).ConfigureAwait(false);
-        if (versions.FindLast(one => one.Fingerprint == sent.Stored.Fingerprint) is { } same) { return same; }
-        HashSet<StoredReference> references = [.. sent.Stored.References];
-        foreach (SubjectVersion version in Enumerable.Reverse(versions))
-        {
-            Schema other = await new SchemaLoader(call, sent.Bytes).LoadAsync(version.Id).ConfigureAwait(false);
-            if (other.Type == sent.Parsed.Type && references.SetEquals(SchemaReads.Find(call, version.Id).References)
-                && await call.ComputeAsync(() => other.Normalized == sent.Parsed.Normalized).ConfigureAwait(false))
-            {
-                return version;
-            }
-        }
-
-        return null;
     }
 
     // Returns the problems with the newest version that has any.

@@ -63,20 +63,27 @@ internal static class SchemaReads
     public static async ValueTask ReplyAsync(RegistryCall call, int id, SubjectVersion? version)
     {
         string? format = call.Head.Query("format");
-        if (format is not (null or "" or "default" or "serialized"))
+        if (format is not (null or "" or "default" or "serialized" or "resolved" or "ignore_extensions"))
         {
             throw RegistryException.Unsupported($"format={format}");
         }
 
         // A connection that holds scratch memory must not wait for the memory of replies.
         call.Session.Memory.Scratch.Shrink(0);
-        await call.ReserveAsync(call.Session.Memory.Replies, Copies * SchemaQueries.SizeOf(call.View, id))
-            .ConfigureAwait(false);
+        long size = SchemaQueries.SizeOf(call.View, id);
+        if (format == "resolved" && Find(call, id).References is [_, ..]) { size = SchemaLoader.MaxLength; }
+        await call.ReserveAsync(call.Session.Memory.Replies, Copies * size).ConfigureAwait(false);
         StoredSchema schema = Find(call, id);
-        if (format == "serialized" && SchemaLoader.TypeOf(schema.Type) == SchemaType.Protobuf)
+        if ((format, schema.Type) is ("serialized" or "ignore_extensions", "PROTOBUF") or ("resolved", "AVRO"))
         {
-            Schema parsed = await new SchemaLoader(call).LoadAsync(id).ConfigureAwait(false);
-            schema = schema with { Text = await call.ComputeAsync(() => parsed.Serialized).ConfigureAwait(false) };
+            var loader = new SchemaLoader(call);
+            Schema parsed = await loader.LoadAsync(id).ConfigureAwait(false);
+
+            // Release 5 stored descriptors as texts without their map entries, so its ids keep the indexes of protoc.
+            bool isOld = format == "serialized" && SchemaQueries.OutlineOf(call.View, id) is null;
+            string? text = await loader.ComputeAsync(
+                memory => isOld ? parsed.Serialized : parsed.Format(format!, memory)).ConfigureAwait(false);
+            schema = schema with { Text = text ?? schema.Text };
         }
 
         if (call.Api.IsTextOnly) { await call.Reply(schema.Text).ConfigureAwait(false); }

@@ -1,15 +1,31 @@
 using System.Security.Cryptography;
+using System.Text;
+using Quorate.Core;
 using Quorate.Kafka.Machine.Registry;
 using Quorate.Kafka.Schemas;
 
 namespace Quorate.Kafka.Door.Registry;
 
 /// <summary>The schema in the body of a request.</summary>
-/// <param name="Stored">The form in which it would be stored.</param>
-/// <param name="Parsed">The schema.</param>
-/// <param name="Bytes">The memory that the request holds for it.</param>
-internal sealed record SentSchema(StoredSchema Stored, Schema Parsed, long Bytes)
+internal sealed class SentSchema(RegistryCall call, SchemaLoader loader, Schema parsed)
 {
+    public Schema Parsed => parsed;
+
+    /// <summary>The form in which it would be stored.</summary>
+    public required StoredSchema Stored { get; init; }
+
+    /// <summary>The fingerprint of the form in which release 5 stored it.</summary>
+    public required UInt128 OldFingerprint { get; init; }
+
+    /// <summary>True if the request or the subject asks for normalization.</summary>
+    public required bool IsNormalized { get; init; }
+
+    /// <summary>True if all members know <see cref="FeatureLevel.SchemaOutlines"/>.</summary>
+    public required bool HasOutline { get; init; }
+
+    /// <summary>The memory that the request holds for it.</summary>
+    public long Bytes => loader.Bytes;
+
     /// <summary>Parses the schema, and resolves its references in the request's view.</summary>
     public static async ValueTask<SentSchema> ReadAsync(RegistryCall call, bool isLookup = false)
     {
@@ -26,34 +42,67 @@ internal sealed record SentSchema(StoredSchema Stored, Schema Parsed, long Bytes
             throw Invalid($"A schema may have {Schema.MaxReferences} references.");
         }
 
-        bool acceptsDeleted = isLookup && call.Flag("deleted");
+        var settings = SubjectSettings.Effective(call.View, call.Subject);
+        bool hasOutline = call.Session.Keyspace.Node.Level >= FeatureLevel.SchemaOutlines;
+        bool isImport = hasOutline && !isLookup
+            && (settings.Mode == SubjectSettings.Import || call.Body.Number("id") > 0);
+        bool acceptsDeleted = isImport || (isLookup && call.Flag("deleted"));
         var sent = new StoredSchema(
             Fingerprint: default, type, call.Body.Text("schema") ?? throw Invalid("The field 'schema' is missing."),
             [.. call.Body.List("references").Select(one => Resolve(call, one, acceptsDeleted)).Distinct()]);
         var loader = new SchemaLoader(call);
         Schema parsed = await loader.ParseAsync(sent).ConfigureAwait(false);
-        var settings = SubjectSettings.Effective(call.View, call.Subject);
-        bool normalizes = call.Flag("normalize") || settings.Normalizes == true;
-        StoredSchema stored = await call.ComputeAsync(() => normalizes
-            ? sent with
-            {
-                Text = parsed.Normalized,
-                References = [.. sent.References.OrderBy(static one => one.Name, StringComparer.Ordinal)],
-            }
-            : sent with { Text = parsed.Canonical }).ConfigureAwait(false);
-        loader.CheckSize(stored.Text, stored.Text.Length - sent.Text.Length);
-        UInt128 fingerprint = Fingerprints.Of(SHA256.HashData(stored.Encode()));
-        var result = new SentSchema(stored with { Fingerprint = fingerprint }, parsed, loader.Bytes);
 
-        // The producers of an imported schema go on registering it, with its flaws.
-        if (isLookup || SchemaQueries.IdOf(call.View, fingerprint) is not null) { return result; }
-        if (settings.Mode != SubjectSettings.Import)
+        // An import is not normalized, because that could move the messages that old records name.
+        bool isAsked = call.Flag("normalize"), normalizes = isAsked || settings.Normalizes == true;
+        bool sorts = normalizes && !isImport;
+        StoredSchema old = FormOf(normalizes ? parsed.Normalized : parsed.Canonical, normalizes);
+        StoredSchema stored = !hasOutline ? old : await loader.ComputeAsync(
+            memory => FormOf(parsed.TextToStore(sorts, sorts && isAsked, memory), sorts)).ConfigureAwait(false);
+        loader.CheckSize(stored.Text, stored.Text.Length - sent.Text.Length);
+        return new(call, loader, parsed)
         {
-            await loader.ComputeAsync(parsed.Validate).ConfigureAwait(false);
+            Stored = stored,
+            OldFingerprint = old.Fingerprint,
+            IsNormalized = sorts,
+            HasOutline = hasOutline,
+        };
+
+        StoredSchema FormOf(string text, bool isSorted)
+        {
+            StoredSchema form = sent with
+            {
+                Text = text,
+                References = isSorted
+                    ? [.. sent.References.OrderBy(static one => one.Name, StringComparer.Ordinal)]
+                    : sent.References,
+            };
+            return form with { Fingerprint = Fingerprints.Of(SHA256.HashData(form.Encode())) };
+        }
+    }
+
+    /// <summary>Returns the hash that all forms of this schema share.</summary>
+    public ValueTask<UInt128> OutlineAsync() => loader.ComputeAsync(
+        memory => Fingerprints.Of(SHA256.HashData(Encoding.UTF8.GetBytes(parsed.Outline(memory)))));
+
+    /// <summary>Refuses a new schema with a flaw that neither the settings nor the latest version allow.</summary>
+    public async ValueTask ValidateAsync()
+    {
+        // The producers of an imported schema go on registering it, with its flaws.
+        if (SchemaQueries.IdOf(call.View, Stored.Fingerprint) is not null) { return; }
+        bool hasFlaws = await loader.ComputeAsync(parsed.HasFlaws).ConfigureAwait(false);
+        loader.CheckComplexity();
+        if (!hasFlaws) { return; }
+        var settings = SubjectSettings.Effective(call.View, call.Subject);
+        if (settings.Mode != SubjectSettings.Import && settings.Validates != false)
+        {
+            await RefuseNewFlawsAsync().ConfigureAwait(false);
         }
 
-        loader.CheckComplexity();
-        return result;
+        if (parsed.Type == SchemaType.Protobuf)
+        {
+            call.DemandLevel(FeatureLevel.SchemaOutlines, "A Protobuf schema with a flaw");
+        }
     }
 
     private static StoredReference Resolve(RegistryCall call, RequestFields reference, bool acceptsDeleted)
@@ -75,4 +124,18 @@ internal sealed record SentSchema(StoredSchema Stored, Schema Parsed, long Bytes
     }
 
     private static RegistryException Invalid(string message) => new(RegistryError.InvalidSchema, message);
+
+    private async ValueTask RefuseNewFlawsAsync()
+    {
+        SubjectVersion? latest =
+            SchemaQueries.Versions(call.View, call.Subject).MaxBy(static one => (!one.IsDeleted, one.Number));
+        var other = new SchemaLoader(call, Bytes);
+        Schema? earlier = latest is null ? null : await other.LoadAsync(latest.Id).ConfigureAwait(false);
+        try { await other.ComputeAsync(memory => parsed.Validate(memory, earlier)).ConfigureAwait(false); }
+        catch (SchemaException flaw)
+        {
+            throw Invalid(
+                $"Invalid schema: {flaw.Message} Correct it, or set validateNewSchemas to false with PUT /config.");
+        }
+    }
 }

@@ -10,6 +10,7 @@ internal static class SubjectAdmin
     // Confluent names the level differently in a change and in a description.
     private const string NewLevel = "compatibility";
     private const string CurrentLevel = "compatibilityLevel";
+    private const string Validate = "validateNewSchemas";
 
     public static async ValueTask DeleteAsync(RegistryCall call)
     {
@@ -39,6 +40,8 @@ internal static class SubjectAdmin
             : ReadConfig(call.Body);
         call.Details.Add(isMode ? new("mode", settings.Mode) : new(NewLevel, settings.Level));
         if (settings.Normalizes is { } isOn) { call.Details.Add(new("normalize", isOn ? "true" : "false")); }
+        if (settings.Validates is { } checks) { call.Details.Add(new(Validate, checks ? "true" : "false")); }
+        call.DemandLevel(settings.NeededLevel, "This setting");
 
         // KafkaJS sets the level whenever it registers a schema. A producer may confirm the one that applies.
         bool isConfirmation = settings == new SubjectSettings(SubjectSettings.Effective(call.View, call.Subject).Level)
@@ -71,15 +74,16 @@ internal static class SubjectAdmin
 
     private static SubjectSettings ReadConfig(RequestFields body)
     {
-        if (body.Used.FirstOrDefault(static name => name is not (NewLevel or CurrentLevel or "normalize")) is { } other)
+        if (body.Used.Except([NewLevel, CurrentLevel, "normalize", Validate]).FirstOrDefault() is { } other)
         {
             throw RegistryException.Unsupported(other);
         }
 
-        (string? level, bool? normalizes) = (body.Text(NewLevel) ?? body.Text(CurrentLevel), body.Flag("normalize"));
-        return level is null && normalizes is not null
-            ? new(Normalizes: normalizes)
-            : new(Choose(level, SubjectSettings.Levels, RegistryError.InvalidLevel, NewLevel), normalizes);
+        string? level = body.Text(NewLevel) ?? body.Text(CurrentLevel);
+        var settings = new SubjectSettings(Normalizes: body.Flag("normalize"), Validates: body.Flag(Validate));
+        return level is null && settings.HasConfig
+            ? settings
+            : settings with { Level = Choose(level, SubjectSettings.Levels, RegistryError.InvalidLevel, NewLevel) };
     }
 
     private static string Choose(string? value, ImmutableArray<string> known, RegistryError error, string name) =>
@@ -91,6 +95,7 @@ internal static class SubjectAdmin
         call.Json.WriteStartObject();
         if (isMode) { call.Json.WriteString("mode", settings.Mode); }
         if (!isMode && settings.Normalizes is { } normalizes) { call.Json.WriteBoolean("normalize", normalizes); }
+        if (!isMode && settings.Validates is { } validates) { call.Json.WriteBoolean(Validate, validates); }
         if (!isMode && settings.Level.Length > 0) { call.Json.WriteString(levelName, settings.Level); }
         call.Json.WriteEndObject();
     }

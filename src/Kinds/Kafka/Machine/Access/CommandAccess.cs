@@ -29,6 +29,7 @@ internal sealed class CommandAccess(AuthBook users)
         [Produce.Number] = CommandRight.AnyUser,
         [ImportBatches.Number] = CommandRight.AnyUser,
         [RegisterSchema.Number] = CommandRight.AnyUser,
+        [RegisterSchema.OutlinedNumber] = CommandRight.AnyUser,
         [DeleteSchemas.Number] = CommandRight.AnyUser,
         [ConfigureSubject.Number] = CommandRight.AnyUser,
         [NewProducer.Number] = CommandRight.AnyUser, // An id alone lets nobody write.

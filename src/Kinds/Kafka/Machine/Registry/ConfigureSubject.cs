@@ -30,7 +30,8 @@ public sealed record ConfigureSubject(string Subject, bool IsMode, SubjectSettin
     {
         ConfigureSubject command = Read(ref from);
         (string subject, _, SubjectSettings settings) = command;
-        if (!from.AtEnd || !settings.IsValid || (subject.Length > 0 && !SubjectNames.IsValid(subject)))
+        if (!from.AtEnd || !settings.IsValid || settings.NeededLevel > state.Level
+            || (subject.Length > 0 && !SubjectNames.IsValid(subject)))
         {
             return RegistryReply.Malformed;
         }
@@ -45,11 +46,7 @@ public sealed record ConfigureSubject(string Subject, bool IsMode, SubjectSettin
 
     private RegistryReply Run(IStoreWriter store)
     {
-        if (!IsMode && SubjectSettings.Effective(store, Subject).Mode == SubjectSettings.ReadOnly)
-        {
-            return RegistryReply.ReadOnly;
-        }
-
+        if (!IsMode && SubjectSettings.Effective(store, Subject).IsReadOnly) { return RegistryReply.ReadOnly; }
         var old = SubjectSettings.Own(store, Subject);
         SubjectSettings next = !Removes ? Settings.Over(old) : IsMode ? old with { Mode = "" } : new(Mode: old.Mode);
         var value = new ByteWriter(48);

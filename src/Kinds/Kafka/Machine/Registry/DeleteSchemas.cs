@@ -25,7 +25,7 @@ public sealed record DeleteSchemas(string Subject, int Version, bool IsPermanent
     {
         var command = new DeleteSchemas(from.Text(), from.VarInt32(), from.Bool());
         return from.AtEnd && SubjectNames.IsValid(command.Subject)
-            ? RegistryReply.Authorize(state, AclOperation.Delete, command.Subject) ?? command.Run(state.Store)
+            ? RegistryReply.Authorize(state, AclOperation.Delete, command.Subject) ?? command.Run(state)
             : RegistryReply.Malformed;
     }
 
@@ -60,8 +60,9 @@ public sealed record DeleteSchemas(string Subject, int Version, bool IsPermanent
         store.Put(SchemaRows.Schema(version.Id), Fingerprints.BytesOf(version.Fingerprint));
     }
 
-    private RegistryReply Run(IStoreWriter store)
+    private RegistryReply Run(StreamState state)
     {
+        IStoreWriter store = state.Store;
         List<SubjectVersion> all = [.. SchemaQueries.Versions(store, Subject)];
         if (all.Count == 0) { return RegistryReply.NoSubject(Subject); }
         List<SubjectVersion> named = Version == SubjectVersion.Latest
@@ -75,18 +76,17 @@ public sealed record DeleteSchemas(string Subject, int Version, bool IsPermanent
             else { (version with { IsDeleted = true }).Put(store); }
         }
 
-        if (Version == 0 || (IsPermanent && all.Count == 1)) { store.Delete(SchemaRows.Settings(Subject)); }
+        bool isGone = IsPermanent
+            ? named.Count == all.Count
+            : Version == 0 && state.Level < FeatureLevel.RegistrySettings;
+        if (isGone) { store.Delete(SchemaRows.Settings(Subject)); }
         return RegistryReply.Of(named.Select(static one => one.Number));
     }
 
     private RegistryReply? Objection(IStoreReader store, List<SubjectVersion> named)
     {
         if (named.Count == 0) { return RegistryReply.NoVersion(Version); }
-        if (SubjectSettings.Effective(store, Subject).Mode == SubjectSettings.ReadOnly)
-        {
-            return RegistryReply.ReadOnly;
-        }
-
+        if (SubjectSettings.Effective(store, Subject).IsReadOnly) { return RegistryReply.ReadOnly; }
         string what = Version == 0 ? $"Subject '{Subject}'" : $"Version {named[0].Number} of '{Subject}'";
         if (named.TrueForAll(static one => one.IsDeleted) != IsPermanent)
         {

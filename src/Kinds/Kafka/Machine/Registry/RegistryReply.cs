@@ -59,9 +59,10 @@ public sealed record RegistryReply(RegistryError Error, string Message)
     }
 
     /// <summary>Makes the table's entry for a command. Below its feature level the command is unknown.</summary>
-    internal static StreamWork WorkOf(RegistryWork work) => (ref command, state, to) =>
+    internal static StreamWork WorkOf(
+        RegistryWork work, int level = FeatureLevel.SchemaRegistry) => (ref command, state, to) =>
     {
-        if (state.Level < FeatureLevel.SchemaRegistry || state.IsPartitionShard)
+        if (state.Level < level || state.IsPartitionShard)
         {
             to.U16((ushort)StreamError.UnsupportedVersion);
             return;

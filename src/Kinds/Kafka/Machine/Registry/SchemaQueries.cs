@@ -25,6 +25,10 @@ public static class SchemaQueries
     public static int SizeOf(IStoreReader store, int id) =>
         store.TryGet(SchemaRows.Schema(id), out ReadOnlySpan<byte> value) ? value.Length : 0;
 
+    /// <summary>Returns the hash of a schema's outline, or null if the rules of release 5 have stored it.</summary>
+    public static UInt128? OutlineOf(IStoreReader store, int id) =>
+        store.TryGet(SchemaRows.Outline(id), out ReadOnlySpan<byte> hash) ? Fingerprints.Of(hash) : null;
+
     /// <summary>Returns the first id that a schema has had, or null.</summary>
     public static int? IdOf(IStoreReader store, UInt128 fingerprint) =>
         store.TryGet(SchemaRows.Id(fingerprint), out ReadOnlySpan<byte> id) ? SchemaRows.LastNumberIn(id) : null;

@@ -9,6 +9,7 @@ namespace Quorate.Kafka.Machine.Registry;
 /// <code>
 /// schema    'i' id u32                         StoredSchema; only its fingerprint after a permanent deletion
 /// id        'f' fingerprint                    the schema's first id, u32
+/// outline   'o' id u32                         the hash of the schema's outline; release 5 stored none
 /// version   'v' subject 00 version u32         SubjectVersion
 /// use       'u' id u32 subject 00 version u32  nothing
 /// referrer  'r' subject 00 version u32 id u32  nothing
@@ -25,6 +26,8 @@ internal static class SchemaRows
     public static byte[] Schema(int id) => Row('i', Number(id));
 
     public static byte[] Id(UInt128 fingerprint) => Row('f', Fingerprints.BytesOf(fingerprint));
+
+    public static byte[] Outline(int id) => Row('o', Number(id));
 
     public static byte[] Subjects(string prefix) => Row('v', Encoding.UTF8.GetBytes(prefix));
 
@@ -73,10 +76,23 @@ internal static class SchemaRows
             [(byte)'i', _, _, _, _] =>
                 value.Length == Fingerprints.Length || (StoredSchema.Read(ref reader).IsValid && reader.AtEnd),
             [(byte)'f', .. var fingerprint] => fingerprint.Length == Fingerprints.Length && value.Length == 4,
-            [(byte)'v', _, .., 0, _, _, _, _] => SubjectVersion.Read(row, value).Id > 0,
+            [(byte)'o', _, _, _, _] => value.Length == Fingerprints.Length,
+            [(byte)'v', _, .., 0, _, _, _, _] => SubjectVersion.Read(row, value).Id >= 0,
             [(byte)'u' or (byte)'r', .. var rest] => rest.Length >= 10,
             [(byte)'c', ..] => SubjectSettings.Read(ref reader).IsValid && reader.AtEnd,
             _ => false,
+        };
+    }
+
+    /// <summary>Returns the feature level that a well-formed row needs.</summary>
+    public static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value)
+    {
+        var reader = new ByteReader(value);
+        return (char)row[2] switch
+        {
+            'o' => FeatureLevel.SchemaOutlines,
+            'c' => SubjectSettings.Read(ref reader).NeededLevel,
+            _ => FeatureLevel.SchemaRegistry,
         };
     }
 

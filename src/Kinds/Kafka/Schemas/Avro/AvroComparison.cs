@@ -1,6 +1,6 @@
 namespace Quorate.Kafka.Schemas.Avro;
 
-/// <summary>Applies the rules of schema resolution from Avro's specification.</summary>
+/// <summary>Applies the rules of schema resolution from Avro's specification, where they keep every value.</summary>
 internal sealed class AvroComparison(SchemaMemory memory) : PairComparison<AvroType>(memory)
 {
     protected override IEnumerable<string> Compare(AvroType reader, AvroType writer)
@@ -8,7 +8,10 @@ internal sealed class AvroComparison(SchemaMemory memory) : PairComparison<AvroT
         if (writer.Kind == "union") { return writer.Parts.SelectMany(branch => Problems(reader, branch)); }
         if (reader.Kind == "union")
         {
+            // A reader takes the branch of the same type, or else the first one to which it can promote the value.
             AvroType[] branches = [.. reader.Parts.Where(branch => Matches(branch, writer))];
+            branches = Array.Find(branches, branch => branch.FullName == writer.FullName) is { } same ? [same]
+                : writer.IsNamed ? branches : [.. branches.Take(1)];
             return branches.Any(branch => Reads(branch, writer)) ? [] :
             [
                 Problem("MISSING_UNION_BRANCH", reader.Place, $"the reader's union cannot read {writer.FullName}"),
@@ -22,10 +25,11 @@ internal sealed class AvroComparison(SchemaMemory memory) : PairComparison<AvroT
             return [Problem(code, reader.Place, $"the reader's {reader.FullName} cannot read {writer.FullName}")];
         }
 
+        if (ValueChange(reader, writer) is { } change) { return [change]; }
         return reader.Kind switch
         {
             "array" or "map" => Problems(reader.Parts[0], writer.Parts[0]),
-            "record" => reader.Fields.Values.SelectMany(field => CompareField(reader, field, writer)),
+            "record" => CompareRecords(reader, writer),
             "fixed" when reader.Size != writer.Size =>
                 [Problem("FIXED_SIZE_MISMATCH", reader.FullName, $"{reader.Size} bytes cannot read {writer.Size}")],
             "enum" when reader.DefaultSymbol is null =>
@@ -42,6 +46,41 @@ internal sealed class AvroComparison(SchemaMemory memory) : PairComparison<AvroT
             ? reader.Name == writer.Name || reader.Aliases.Contains(writer.FullName)
             : (reader.Kind, writer.Kind) is ("long", "int") or ("float" or "double", "int" or "long" or "float")
                 or ("string", "bytes") or ("bytes", "string");
+    }
+
+    private string? ValueChange(AvroType reader, AvroType writer)
+    {
+        // A time that gains or loses its annotation stays the same number, and a UUID stays the same text.
+        (string? read, string? written) = (reader.Meaning, writer.Meaning);
+        bool isHarmless = read == written
+            || ((read is null || written is null) && reader.Kind is not ("bytes" or "fixed") && read != "uuid");
+        if (!isHarmless)
+        {
+            return Problem(
+                "LOGICAL_TYPE_MISMATCH", reader.Place,
+                $"the reader would take the writer's {written ?? writer.Kind} for a {read ?? reader.Kind}");
+        }
+
+        if (reader.Scale is not null && reader.Precision < writer.Precision)
+        {
+            return Problem("LOGICAL_TYPE_MISMATCH", reader.Place, "the reader's decimal has a lower precision");
+        }
+
+        return (reader.Kind, writer.Kind) is ("float", "int" or "long") or ("double", "long") or ("string", "bytes")
+            ? Problem("TYPE_NARROWED", reader.Place, $"a {reader.Kind} cannot hold every {writer.Kind} value")
+            : null;
+    }
+
+    // An alias renames the writer's field, so a second field of the reader may not get its value.
+    private IEnumerable<string> CompareRecords(AvroType reader, AvroType writer)
+    {
+        Budget.Spend(reader.Fields.Count);
+        return reader.Fields.Values.SelectMany(field => CompareField(reader, field, writer)).Concat(
+            from field in reader.Fields.Values
+            from alias in field.Aliases
+            where !writer.Fields.ContainsKey(field.Name) && writer.Fields.ContainsKey(alias)
+                && reader.Fields.ContainsKey(alias)
+            select Problem("ALIAS_HIDES_FIELD", $"{reader.FullName}.{alias}", $"'{field.Name}' takes its value"));
     }
 
     private string[] CompareField(AvroType reader, AvroField field, AvroType writer) =>

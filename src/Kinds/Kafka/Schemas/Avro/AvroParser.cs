@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using static Quorate.Kafka.Schemas.Avro.AvroType;
 
 namespace Quorate.Kafka.Schemas.Avro;
 
@@ -9,9 +10,10 @@ internal sealed class AvroParser(SchemaMemory memory)
     private readonly Budget _budget = new("schema", memory);
     private readonly Dictionary<string, AvroType> _named = [];
     private readonly List<AvroType> _defined = [];
-    private string? _flaw;
 
-    public static (AvroType Root, List<AvroType> Defined, string? Flaw) Parse(
+    private Flaws Flaws => field ??= new(_budget);
+
+    public static (AvroType Root, List<AvroType> Defined, Flaws Flaws) Parse(
         JsonElement source, IEnumerable<AvroType> imported, SchemaMemory memory)
     {
         var parser = new AvroParser(memory);
@@ -26,20 +28,17 @@ internal sealed class AvroParser(SchemaMemory memory)
                 if (field.Default is { } value && !parser.Fits(field.Type, value))
                 {
                     field.Default = null;
-                    parser._flaw ??= Invalid(
-                        $"{type.FullName}.{field.Name}", $"the default is no valid {field.Type.FullName}").Message;
+                    parser.Flaws.Add(Invalid(
+                        $"{type.FullName}.{field.Name}", $"the default is no valid {field.Type.FullName}").Message);
                 }
             }
         }
 
-        return (root, parser._defined, parser._flaw);
+        return (root, parser._defined, parser.Flaws);
     }
 
     private static SchemaException Invalid(string place, string reason) =>
         new($"The Avro schema is invalid at {place}: {reason}.");
-
-    private static bool IsPrimitive(string name) =>
-        name is "null" or "boolean" or "int" or "long" or "float" or "double" or "bytes" or "string";
 
     private static JsonElement Required(JsonElement owner, string key, string place) =>
         owner.Find(key) ?? throw Invalid(place, $"'{key}' is missing");
@@ -60,11 +59,6 @@ internal sealed class AvroParser(SchemaMemory memory)
         _ => throw Invalid(place, $"'{key}' must be an array of strings"),
     };
 
-    private static int? Count(JsonElement owner, string key) =>
-        owner.Find(key) is { ValueKind: JsonValueKind.Number } value && value.TryGetInt32(out int count) && count >= 0
-            ? count
-            : null;
-
     private static int? Scale(JsonElement source) =>
         source.Find("logicalType")?.ToString() == "decimal" ? Count(source, "scale") ?? 0 : null;
 
@@ -79,7 +73,7 @@ internal sealed class AvroParser(SchemaMemory memory)
 
     private string Checked(string name)
     {
-        _flaw ??= Names.Flaw(name);
+        if (Names.Flaw(name) is { } flaw) { Flaws.Add(flaw); }
         return name;
     }
 
@@ -120,9 +114,9 @@ internal sealed class AvroParser(SchemaMemory memory)
     {
         string name = Text(source, "name", place) ?? throw Invalid(place, $"the {kind} has no name");
         name = Qualify(name, Text(source, "namespace", place) ?? space);
-        if (name.Length > Names.MaxLength || name.Split('.').Select(Checked).Contains(""))
+        if (name.Length > Names.MaxLength || name.Split('.').Select(Checked).ToArray()[^1].Length == 0)
         {
-            throw Invalid(place, $"the name '{name}' is too long, or has an empty part");
+            throw Invalid(place, $"the name '{name}' is too long, or ends with an empty part");
         }
 
         space = Names.Parent(name);
@@ -133,7 +127,8 @@ internal sealed class AvroParser(SchemaMemory memory)
             Aliases = [.. (Texts(source, "aliases", name) ?? []).Select(alias => Qualify(alias, space)).Distinct()],
             Scale = Scale(source),
         };
-        if (IsPrimitive(type.Name) || !_named.TryAdd(name, type))
+        if (IsPrimitive(type.Name)) { Flaws.Add(Invalid(name, "a primitive type has this name").Message); }
+        if (IsPrimitive(name) || !_named.TryAdd(name, type))
         {
             throw Invalid(place, $"the type '{name}' is already defined");
         }
@@ -151,7 +146,7 @@ internal sealed class AvroParser(SchemaMemory memory)
             if (type.DefaultSymbol is { } symbol && !type.Symbols.Contains(symbol))
             {
                 type.DefaultSymbol = null;
-                _flaw ??= Invalid(name, $"the default '{symbol}' is not one of the symbols").Message;
+                Flaws.Add(Invalid(name, $"the default '{symbol}' is not one of the symbols").Message);
             }
         }
         else if (source.Find("fields") is { ValueKind: JsonValueKind.Array } fields)

@@ -4,16 +4,18 @@ namespace Quorate.Kafka.Schemas.Avro;
 
 /// <summary>
 /// Writes a schema as Avro's Java library does. Unlike Avro's Parsing Canonical Form, this keeps defaults,
-/// documentation and custom properties. The types of references are written by name.
+/// documentation and custom properties. A named type is written out where <c>defines</c> says so.
 /// </summary>
-internal sealed class AvroPrinter(Utf8JsonWriter json, HashSet<AvroType> unwritten, bool sorts)
+internal sealed class AvroPrinter(Utf8JsonWriter json, Func<AvroType, bool> defines, bool sorts, bool hasHints)
 {
     public void Write(AvroType type, string space)
     {
+        if (json.CurrentDepth > Budget.MaxDepth) { throw new SchemaException("The schema is nested too deeply."); }
         if (type.IsNamed)
         {
-            if (unwritten.Remove(type)) { WriteDefinition(type, space); }
-            else { json.WriteStringValue(Names.Parent(type.FullName) == space ? type.Name : type.FullName); }
+            bool isShort = Names.Parent(type.FullName) == space && !AvroType.IsPrimitive(type.Name);
+            if (defines(type)) { WriteDefinition(type, space); }
+            else { json.WriteStringValue(isShort ? type.Name : type.FullName); }
         }
         else if (type.Kind == "union")
         {
@@ -41,10 +43,10 @@ internal sealed class AvroPrinter(Utf8JsonWriter json, HashSet<AvroType> unwritt
         else { json.WriteStringValue(type.Kind); }
     }
 
-    private static IEnumerable<JsonProperty> Custom(AvroType type) => type.Source.EnumerateObject().Where(one =>
+    private IEnumerable<JsonProperty> Custom(AvroType type) => type.Source.EnumerateObject().Where(one =>
         one.Name is not ("type" or "name" or "namespace" or "doc" or "aliases")
             and not ("fields" or "items" or "values" or "size" or "symbols")
-        && (type.Kind, one.Name) is not ("enum", "default"));
+        && (type.Kind, one.Name) is not ("enum", "default") && (hasHints || one.Name != "avro.java.string"));
 
     private void WriteDefinition(AvroType type, string outer)
     {

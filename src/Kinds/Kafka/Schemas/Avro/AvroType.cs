@@ -41,4 +41,25 @@ internal sealed class AvroType(string kind, string place, JsonElement source)
 
     /// <summary>The scale of a decimal, or null for any other type.</summary>
     public int? Scale { get; init; }
+
+    /// <summary>The maximum digits of a decimal.</summary>
+    public int Precision => Count(source, "precision") ?? int.MaxValue;
+
+    /// <summary>The annotation that gives the stored value another meaning. Readers ignore unknown ones.</summary>
+    public string? Meaning => (source.Find("logicalType")?.ToString(), Kind) switch
+    {
+        ("decimal", "bytes" or "fixed") => $"decimal with the scale {Scale}",
+        ("big-decimal", "bytes") => "big-decimal",
+        ("uuid", "string" or "fixed") => "uuid",
+        ("duration", "fixed") => "duration",
+        var (name, _) => TimeUnits.Of(name) ?? TimeUnits.Of(source.Find("connect.name")?.ToString()),
+    };
+
+    public static bool IsPrimitive(string name) =>
+        name is "null" or "boolean" or "int" or "long" or "float" or "double" or "bytes" or "string";
+
+    public static int? Count(JsonElement owner, string key) =>
+        owner.Find(key) is { ValueKind: JsonValueKind.Number } value && value.TryGetInt32(out int count) && count >= 0
+            ? count
+            : null;
 }

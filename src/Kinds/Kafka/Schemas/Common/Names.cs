@@ -12,12 +12,6 @@ internal static class Names
             ? null
             : $"The name '{name}' is invalid. Use letters, digits and underscores, and do not start with a digit.";
 
-    public static string Checked(string name) => Flaw(name) is { } flaw ? throw new SchemaException(flaw) : name;
-
-    public static string CheckedPath(string name) => name.Length <= MaxLength
-        ? string.Join('.', name.Split('.').Select(Checked))
-        : throw new SchemaException($"A name is longer than {MaxLength} characters: {name}");
-
     public static string Join(string scope, string name) => scope.Length == 0 ? name : $"{scope}.{name}";
 
     public static string Parent(string name) => name[..Math.Max(0, name.LastIndexOf('.'))];

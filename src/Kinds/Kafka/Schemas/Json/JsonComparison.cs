@@ -12,10 +12,50 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
 
     private readonly Dictionary<string, Regex> _patterns = [];
 
+    private JsonValues Values => field ??= new(Budget);
+
     protected override IEnumerable<string> Compare(JsonRule reader, JsonRule writer)
     {
         if ((reader.Target ?? writer.Target) is not null) { return Problems(reader.Resolved, writer.Resolved); }
         if (reader.Kind == "true" || writer.Kind == "false") { return []; }
+        if (reader.Keywords["unit"] is string unit && writer.Keywords["unit"] is string old && unit != old)
+        {
+            return [Problem("LOGICAL_TYPE_MISMATCH", reader.Keywords.Place, "the unit or the scale differs")];
+        }
+
+        string[] problems = [.. CompareForms(reader, writer)];
+        if (problems.Length > 0 && !Covers(reader, writer)) { return problems; }
+        return reader.Kind == "oneOf" && AddsOverlap(reader, writer)
+            ? [Problem("ONE_OF_OVERLAPS", reader.Keywords.Place, "a value of the writer matches several alternatives")]
+            : [];
+    }
+
+    // Recognizes a reader that allows the writer's values in another form.
+    private bool Covers(JsonRule reader, JsonRule writer) =>
+        Values.Listed(writer)?.All(value => Values.Allows(reader, Budget.Pay(value)) == true) == true
+        || (writer.IsChoice && writer.Parts.All(part => Reads(reader, part)))
+        || (reader.Kind == "allOf" && reader.Parts.All(part => Reads(part, writer)))
+        || (reader.IsChoice && reader.Parts.Any(part => Reads(part, writer)));
+
+    // oneOf refuses a value that two alternatives allow. Objects overlap only if one alternative contains the other.
+    private bool AddsOverlap(JsonRule reader, JsonRule writer)
+    {
+        bool isExclusive = writer.Kind == "oneOf";
+        JsonRule[] written = writer.IsChoice ? writer.Parts : [writer];
+        JsonRule[] changed =
+            [.. reader.Parts.Where((part, i) => !(isExclusive && i < written.Length && Reads(written[i], part)))];
+        return written.Any(old => Count(changed, old) > 0
+            && Count(reader.Parts, old) > Math.Max(1, isExclusive ? Count(written, old) : 1));
+
+        int Count(JsonRule[] parts, JsonRule old)
+        {
+            Budget.Spend(parts.Length / 8);
+            return parts.Count(part => Values.Overlap(part, old) ?? (Reads(part, old) || Reads(old, part)));
+        }
+    }
+
+    private IEnumerable<string> CompareForms(JsonRule reader, JsonRule writer)
+    {
         if (reader.IsCombined && writer.IsCombined) { return CompareCombined(reader, writer); }
         if (reader.Parts is [var onlyRead]) { return Problems(onlyRead, writer); }
         if (writer.Parts is [var onlyWritten]) { return Problems(reader, onlyWritten); }
@@ -34,7 +74,7 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
         Budget.Spend(read.Steps + written.Steps);
         return reader.Kind switch
         {
-            "string" => Limits(read, written, "maxLength", "minLength", "pattern"),
+            "string" => Limits(read, written, "maxLength", "minLength", "pattern", "format", "contentEncoding"),
             "number" or "integer" =>
                 Limits(read, written, "maximum", "minimum", "exclusiveMaximum", "exclusiveMinimum", "multipleOf"),
             "enum" or "const" => written.Set(reader.Kind).Except(read.Set(reader.Kind))
@@ -44,7 +84,7 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
             "if" => AreEquivalent(read.Rule("if")!, written.Rule("if")!)
                 ? Subschemas(read, written, "then", "else")
                 : [Undecided(read, "'if' differs")],
-            "$dynamicRef" or "$recursiveRef" => [Undecided(read, $"the schema uses {reader.Kind}")],
+            "$dynamicRef" or "$recursiveRef" => [Undecided(read, $"the target of {reader.Kind} is not fixed")],
             "array" => CompareArrays(read, written),
             "object" => CompareObjects(read, written),
             _ => [],
@@ -166,10 +206,7 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
             .. properties.Keys.Union(written.Map("properties").Keys)
                 .SelectMany(name => CompareProperty(read, written, name)),
             .. from name in read.Set("required").Except(written.Set("required"))
-               let rule = properties.GetValueOrDefault(name, JsonRule.True)
-               where !rule.Keywords.Has("default") && !rule.Resolved.Keywords.Has("default")
-               select Problem(
-                   "REQUIRED_ATTRIBUTE_ADDED", read.Place, $"only the reader requires '{name}', and it has no default"),
+               select Problem("REQUIRED_ATTRIBUTE_ADDED", read.Place, $"only the reader requires '{name}'"),
             .. Limits(read, written, "maxProperties", "minProperties"),
             .. Subschemas(read, written, "propertyNames"),
             .. ComparePatterns(read, written),
@@ -235,18 +272,35 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
     // What counts as unevaluated depends on the subschemas beside the keyword, so even widening them can refuse data.
     private IEnumerable<string> CompareEvaluated(JsonKeywords read, JsonKeywords written, string keyword)
     {
-        if (read.Rule(keyword) is null or { Kind: "true" }) { yield break; }
+        bool isArray = keyword == "unevaluatedItems";
         JsonRule[] wanted = Beside(read), given = Beside(written);
-        if (wanted.Length < given.Length || wanted.Zip(given).Any(pair => !AreEquivalent(pair.First, pair.Second)))
-        {
-            yield return Undecided(read, $"the subschemas beside {keyword} differ");
-        }
+        bool differs = read.Rule(keyword) is null or { Kind: "true" }
+            ? given.Length > 0 && written.Rule(keyword) is { Kind: not "true" }
+                && !written.Has(isArray ? "items" : "additionalProperties") && RestrictsMore()
+            : wanted.Length < given.Length || wanted.Zip(given).Any(pair =>
+                !AreEquivalent(pair.First, pair.Second) || !EvaluatesAll(pair.First.Resolved, pair.Second.Resolved));
+        return differs ? [Undecided(read, $"the subschemas beside {keyword} differ")] : [];
 
-        static JsonRule[] Beside(JsonKeywords all) =>
+        JsonRule[] Beside(JsonKeywords all) =>
         [
-            .. new[] { all.Reference, all.Rule("then"), all.Rule("else") }.OfType<JsonRule>(),
+            .. all.References,
+            .. new[] { all.Rule("if"), all.Rule("then"), all.Rule("else"), isArray ? all.Rule("contains") : null }
+                .OfType<JsonRule>(),
             .. all.List("allOf"), .. all.List("anyOf"), .. all.List("oneOf"), .. all.Map("dependentSchemas").Values,
         ];
+
+        // The writer's keyword does not restrict what its subschemas evaluate.
+        bool RestrictsMore() => isArray
+            ? read.Rule("items") is { Kind: not "true" }
+                || read.List("prefixItems").Length > written.List("prefixItems").Length
+            : OtherProperties(read).Kind != "true"
+                || read.Map("properties").Keys.Except(written.Map("properties").Keys).Any();
+
+        bool EvaluatesAll(JsonRule one, JsonRule old) => isArray
+            ? one.Keywords.Has("items") || (!old.Keywords.Has("items")
+                && one.Keywords.List("prefixItems").Length >= old.Keywords.List("prefixItems").Length)
+            : one.Keywords.Has("additionalProperties") || (!old.Keywords.Has("additionalProperties")
+                && old.Keywords.Map("properties").Keys.All(one.Keywords.Map("properties").ContainsKey));
     }
 
     private JsonRule[] Undeclared(JsonKeywords keywords, string name) =>

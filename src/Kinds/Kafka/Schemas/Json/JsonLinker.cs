@@ -12,33 +12,66 @@ internal sealed class JsonLinker(SchemaMemory memory)
     private readonly Dictionary<JsonSchema, JsonLoader> _loaders = [];
     private readonly List<(JsonLoader Loader, JsonRule Rule, Uri Base)> _references = [];
 
-    public static JsonRule Link(JsonSchema schema, SchemaMemory memory)
+    /// <summary>Returns the rule of a schema, and the flaws of its own document.</summary>
+    public static (JsonRule Root, Flaws Flaws) Link(JsonSchema schema, SchemaMemory memory)
     {
         var linker = new JsonLinker(memory);
-        JsonRule root = linker.Open(schema, "").Load(new(schema.Source, "#", Origin));
+        JsonLoader main = linker.Open(schema, "");
+        JsonRule root = main.Load(new(schema.Source, "#", Origin));
 
         // Resolving a reference can load more of them.
         for (int i = 0; i < linker._references.Count; i++)
         {
             (JsonLoader loader, JsonRule rule, Uri origin) = linker._references[i];
-            string text = (string)rule.Keywords["$ref"]!;
-            rule.Target = linker.Resolve(loader, text, origin) ?? throw JsonLoader.Invalid(
-                rule.Keywords.Place,
-                $"'{text}' is neither in this schema nor in its references, and the registry reads no files or URLs");
-        }
-
-        foreach ((_, JsonRule rule, _) in linker._references)
-        {
-            for (int hops = 0; rule.Target!.Target is { } next; hops++)
+            string text = (string)rule.Keywords[rule.Kind]!;
+            rule.Target = linker.Resolve(loader, text, origin);
+            if (rule is { Target: null, Kind: "$ref" })
             {
-                linker._budget.Spend();
-                rule.Target = hops <= linker._references.Count
-                    ? next
-                    : throw JsonLoader.Invalid(rule.Keywords.Place, "$ref leads in a circle");
+                // An unknown schema becomes a kind of its own, which is compatible only with itself.
+                rule.Target = new($"$ref {text}", rule.Keywords);
+                loader.Tolerate(
+                    rule.Keywords.Place,
+                    $"'{text}' is neither in this schema nor in its references, and the registry reads no files or "
+                    + "URLs",
+                    key: rule.Target.Kind);
             }
         }
 
-        return root;
+        foreach ((_, JsonRule rule, _) in linker._references.Where(static one => one.Rule.Kind != "$ref"))
+        {
+            rule.Target = linker.DynamicTarget(main, rule);
+        }
+
+        foreach ((JsonLoader loader, JsonRule rule, _) in linker._references)
+        {
+            for (int hops = 0; rule.Target?.Target is { } next; hops++)
+            {
+                linker._budget.Spend();
+                if (hops > linker._references.Count) { loader.Tolerate(rule.Keywords.Place, "$ref leads in a circle"); }
+                rule.Target = hops <= linker._references.Count ? next : new("circle", rule.Keywords);
+            }
+        }
+
+        return (root, main.Flaws);
+    }
+
+    // The outermost anchor wins. Unless the root or only one place has it, that depends on the value, so this is null.
+    private JsonRule? DynamicTarget(JsonLoader main, JsonRule rule)
+    {
+        (string keyword, string name) = rule.Kind == "$recursiveRef"
+            ? ("$recursiveAnchor", bool.TrueString)
+            : ("$dynamicAnchor", ((string)rule.Keywords[rule.Kind]!).Split('#')[^1]);
+        _budget.Spend(_loaders.Values.Sum(static loader => loader.Named.Count));
+        (JsonRule? Rule, bool IsOutermost)[] anchors =
+        [
+            .. from loader in _loaders.Values
+               from place in loader.Named.Values.DistinctBy(static one => one.Path)
+               where place.Value.Find(keyword)?.ToString() == name
+               select (loader.Loaded(place.Path), loader == main && place.Base == main.Named[""].Base),
+        ];
+        return anchors.Length < 2 || !anchors.Any(one => one.Rule == rule.Target)
+            ? rule.Target
+            : anchors.FirstOrDefault(static one => one.IsOutermost).Rule;
     }
 
     private JsonLoader Open(JsonSchema schema, string name)

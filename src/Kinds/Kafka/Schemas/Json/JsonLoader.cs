@@ -17,11 +17,14 @@ internal sealed class JsonLoader(JsonSchema schema, Budget budget, Action<JsonLo
 
     public JsonSchema Document => schema;
 
+    /// <summary>An invalid keyword is a flaw, and restricts nothing.</summary>
+    public Flaws Flaws { get; } = new(budget);
+
     /// <summary>The places that have an id or an anchor, by absolute URI.</summary>
     public Dictionary<string, JsonPlace> Named { get; } = [];
 
-    public static SchemaException Invalid(string path, string reason) =>
-        new($"The JSON schema is invalid at {path}: {reason}.");
+    public void Tolerate(string path, string reason, string? key = null) =>
+        Flaws.Add(SchemaException.Shorten($"The JSON schema is invalid at {path}: {reason}."), key);
 
     public JsonRule? Loaded(string path) => _rules.GetValueOrDefault(path);
 
@@ -49,7 +52,8 @@ internal sealed class JsonLoader(JsonSchema schema, Budget budget, Action<JsonLo
 
         if (at.Value.ValueKind != JsonValueKind.Object)
         {
-            throw Invalid(at.Path, "a schema must be an object or a Boolean");
+            Tolerate(at.Path, "a schema must be an object or a Boolean");
+            return new("true", keywords);
         }
 
         at = Register(at);
@@ -67,6 +71,8 @@ internal sealed class JsonLoader(JsonSchema schema, Budget budget, Action<JsonLo
         }
 
         Modernize(keywords);
+        keywords["unit"] = TimeUnits.Of(at.Value.Find("title")?.ToString())
+            ?? at.Value.Find("connect.parameters")?.Find("scale")?.ToString();
         return _rules[at.Path] = Conditions(keywords, at).ToArray() switch
         {
             [] => new("true", keywords),
@@ -99,11 +105,17 @@ internal sealed class JsonLoader(JsonSchema schema, Budget budget, Action<JsonLo
             ? number.ToString("G29", CultureInfo.InvariantCulture)
             : JsonText.Write(json => json.WriteSorted(value));
 
-    private static HashSet<string> Strings(JsonPlace at) =>
+    private object? Wrong(JsonPlace at, string expected)
+    {
+        Tolerate(at.Path, $"the value must be {expected}");
+        return null;
+    }
+
+    private HashSet<string>? Strings(JsonPlace at) =>
         at.Value.ValueKind == JsonValueKind.Array
         && at.Value.EnumerateArray().All(static item => item.ValueKind == JsonValueKind.String)
             ? [.. at.Value.EnumerateArray().Select(static item => item.GetString()!)]
-            : throw Invalid(at.Path, "the value must be an array of strings");
+            : (HashSet<string>?)Wrong(at, "an array of strings");
 
     private JsonPlace Child(JsonPlace at, string key, JsonElement value)
     {
@@ -139,57 +151,54 @@ internal sealed class JsonLoader(JsonSchema schema, Budget budget, Action<JsonLo
                 or "minContains" or "maxContains" or "$dynamicRef" or "$recursiveRef" when !_isModern => null,
             "type" => isText ? [value.GetString()!] : Strings(at),
             "required" => Strings(at),
-            "default" => true,
             "const" => new HashSet<string> { ValueText(value) },
-            "enum" => isArray ? value.EnumerateArray().Select(ValueText).ToHashSet() : throw Wrong("an array"),
+            "enum" => isArray ? value.EnumerateArray().Select(ValueText).ToHashSet() : Wrong(at, "an array"),
             "items" when isArray => List(),
             "allOf" or "anyOf" when isArray => List().Zip(value.EnumerateArray())
                 .DistinctBy(one => budget.Pay(ValueText(one.Second))).Select(static one => one.First).ToArray(),
-            "allOf" or "anyOf" or "oneOf" or "prefixItems" => isArray ? List() : throw Wrong("an array of schemas"),
+            "allOf" or "anyOf" or "oneOf" or "prefixItems" => isArray ? List() : Wrong(at, "an array of schemas"),
             "items" or "additionalItems" or "unevaluatedItems" or "contains" or "additionalProperties"
                 or "unevaluatedProperties" or "propertyNames" or "not" or "if" or "then" or "else" => Load(at),
             "properties" or "patternProperties" or "definitions" or "$defs" or "dependentSchemas" => Map(Load),
             "dependencies" => Map(one => one.Value.ValueKind == JsonValueKind.Array ? Requires(one) : Load(one)),
             "dependentRequired" => Map(Requires),
             "exclusiveMaximum" or "exclusiveMinimum" when flag is not null && !_isModern => flag,
-            "maximum" or "minimum" or "exclusiveMaximum" or "exclusiveMinimum" => number ?? throw Wrong("a number"),
-            "multipleOf" => number > 0 ? ValueText(value) : throw Wrong("a positive number"),
+            "maximum" or "minimum" or "exclusiveMaximum" or "exclusiveMinimum" => number ?? Wrong(at, "a number"),
+            "multipleOf" => number > 0 ? ValueText(value) : Wrong(at, "a positive number"),
             "maxLength" or "minLength" or "maxItems" or "minItems" or "maxProperties" or "minProperties"
                 or "maxContains" or "minContains" =>
-                number >= 0 && number % 1 == 0 ? number : throw Wrong("a non-negative integer"),
-            "uniqueItems" => flag ?? throw Wrong("a Boolean"),
+                number >= 0 && number % 1 == 0 ? number : Wrong(at, "a non-negative integer"),
+            "uniqueItems" => flag ?? Wrong(at, "a Boolean"),
             "$ref" or "$dynamicRef" or "$recursiveRef" or "pattern" or "format" =>
-                isText ? value.GetString() : throw Wrong("a string"),
-            "$id" or "$schema" or "title" or "description" when !isText => throw Wrong("a string"),
-            "connect.type" => value.ToString(),
+                isText ? value.GetString() : Wrong(at, "a string"),
+            "$id" or "$schema" or "title" or "description" when !isText => Wrong(at, "a string"),
+            "connect.type" or "contentEncoding" => value.ToString(),
             _ => null,
         };
 
-        SchemaException Wrong(string expected) => Invalid(at.Path, $"the value must be {expected}");
-
         JsonRule[] List() => [.. value.EnumerateArray().Select((item, index) => Load(Child(at, $"{index}", item)))];
 
-        Dictionary<string, JsonRule> Map(Func<JsonPlace, JsonRule> read) => value.ValueKind == JsonValueKind.Object
+        object? Map(Func<JsonPlace, JsonRule> read) => value.ValueKind == JsonValueKind.Object
             ? value.EnumerateObject().ToDictionary(one => one.Name, one => read(Child(at, one.Name, one.Value)))
-            : throw Wrong("an object");
+            : Wrong(at, "an object");
 
-        static JsonRule Requires(JsonPlace list) =>
-            new("object", new(list.Path) { ["required"] = Strings(list), Steps = Strings(list).Sum(Steps) });
+        JsonRule Requires(JsonPlace list) =>
+            new("object", new(list.Path) { ["required"] = Strings(list), Steps = Strings(list)?.Sum(Steps) ?? 0 });
     }
 
     private IEnumerable<JsonRule> Conditions(JsonKeywords keywords, JsonPlace at)
     {
-        if (keywords.Has("$ref"))
+        // Up to draft 7, the keywords beside $ref have no effect.
+        string[] links = ["$ref", "$dynamicRef", "$recursiveRef"];
+        keywords.References = [.. links.Where(kind => keywords.Has(kind)).Select(kind => new JsonRule(kind, keywords))];
+        foreach (JsonRule reference in keywords.References)
         {
-            keywords.Reference = new("$ref", keywords);
-            foundReference(this, keywords.Reference, at.Base);
-            yield return keywords.Reference;
-
-            // Up to draft 7, the keywords beside $ref have no effect.
+            foundReference(this, reference, at.Base);
+            yield return reference;
             if (!_isModern) { yield break; }
         }
 
-        string[] kinds = ["enum", "const", "allOf", "anyOf", "oneOf", "not", "if", "$dynamicRef", "$recursiveRef"];
+        string[] kinds = ["enum", "const", "allOf", "anyOf", "oneOf", "not", "if"];
         foreach (string kind in kinds.Where(kind => keywords.Has(kind)))
         {
             yield return new(kind, keywords, keywords.List(kind));
@@ -197,12 +206,16 @@ internal sealed class JsonLoader(JsonSchema schema, Budget budget, Action<JsonLo
 
         if (keywords.Has("type"))
         {
+            // An unknown type becomes a kind of its own, which is compatible only with itself.
+            foreach (string type in keywords.Set("type").Except(JsonValues.Types))
+            {
+                Tolerate(at.Path, $"'{type}' is not a type", key: $"type {type}");
+            }
+
             JsonRule[] types =
             [
                 .. keywords.Set("type").Select(type =>
-                    type is "null" or "boolean" or "integer" or "number" or "string" or "array" or "object"
-                        ? new JsonRule(type, keywords)
-                        : throw Invalid(at.Path, $"'{type}' is not a type")),
+                    new JsonRule(JsonValues.Types.Contains(type) ? type : $"type {type}", keywords)),
             ];
             yield return types is [var only] ? only : new("anyOf", keywords, types);
             yield break;

@@ -33,8 +33,8 @@ internal sealed class JsonKeywords(string place)
     /// <summary>The steps that one pass over the values costs.</summary>
     public int Steps { get; set; }
 
-    /// <summary>The rule of the keyword <c>$ref</c>.</summary>
-    public JsonRule? Reference { get; set; }
+    /// <summary>The rules of <c>$ref</c> and of its dynamic variants.</summary>
+    public JsonRule[] References { get; set; } = [];
 
     public object? this[string keyword]
     {

@@ -22,10 +22,11 @@ internal sealed class JsonSchema : IParsedSchema
 
     public string Normalized { get; }
 
-    public void Validate(SchemaMemory memory) => JsonLinker.Link(this, memory);
+    public Flaws FindFlaws(SchemaMemory memory) => JsonLinker.Link(this, memory).Flaws;
 
     public IReadOnlyList<string> ProblemsReading(IParsedSchema writer, SchemaMemory memory) =>
-        new JsonComparison(memory).Problems(JsonLinker.Link(this, memory), JsonLinker.Link((JsonSchema)writer, memory));
+        new JsonComparison(memory)
+            .Problems(JsonLinker.Link(this, memory).Root, JsonLinker.Link((JsonSchema)writer, memory).Root);
 
     public string Decode(ReadOnlyMemory<byte> data) => JsonText.Write(JsonText.Parse(data.Span, "record").WriteTo);
 }

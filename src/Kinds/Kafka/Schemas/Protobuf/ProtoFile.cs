@@ -3,11 +3,18 @@ using Google.Protobuf.Reflection;
 namespace Quorate.Kafka.Schemas.Protobuf;
 
 /// <summary>A descriptor whose names are resolved. Only the linker changes it and its symbols.</summary>
-internal sealed class ProtoFile(FileDescriptorProto proto)
+internal sealed class ProtoFile(FileDescriptorProto proto, Flaws flaws)
 {
     public FileDescriptorProto Proto => proto;
 
+    public Flaws Flaws => flaws;
+
     public bool IsProto3 => proto.Syntax == "proto3";
+
+    public bool IsEdition => proto.Syntax == "editions";
+
+    /// <summary>True if a client has sent the file as a descriptor.</summary>
+    public bool IsDescriptor { get; set; }
 
     /// <summary>The top-level declarations, as the members of a message that has the name of the package.</summary>
     public ProtoMessage Root { get; set; } = null!;
@@ -24,6 +31,8 @@ internal sealed class ProtoFile(FileDescriptorProto proto)
 
     public static SchemaException Invalid(string place, string reason) =>
         new($"The Protobuf schema is invalid at {place}: {reason}.");
+
+    public void Tolerate(string place, string reason) => flaws.Add(Invalid(place, reason).Message);
 
     /// <summary>Finds a name as protoc does: the innermost scope that has its first part must have the rest.</summary>
     public ProtoSymbol? Resolve(string name, string scope, Budget budget, bool isType = true)
@@ -69,12 +78,26 @@ internal sealed class ProtoEnum(string fullName, ProtoFile file, EnumDescriptorP
 
 internal sealed class ProtoMessage(string fullName, ProtoFile file, DescriptorProto proto) : ProtoSymbol(fullName, file)
 {
+    /// <summary>Ends the name of the empty message that takes the index of a group in a text.</summary>
+    public const string PlaceholderSuffix = "_GroupPlaceholder";
+
     public DescriptorProto Proto => proto;
 
     public bool IsMapEntry => proto.Options?.MapEntry == true;
 
     /// <summary>True if the text declared this map entry as a message, as Confluent's Java client does.</summary>
     public bool IsSpelledOut { get; set; }
+
+    public bool IsGroup { get; set; }
+
+    public bool IsPlaceholder =>
+        proto.Field.Count == 0 && proto.Name.EndsWith(PlaceholderSuffix, StringComparison.Ordinal);
+
+    /// <summary>True for a message that can be the type of a record.</summary>
+    public bool IsOrdinary => !IsMapEntry && !IsGroup && !IsPlaceholder;
+
+    /// <summary>True if the sender counts this message in its indexes. In a text, it counts declarations.</summary>
+    public bool IsCounted => File.IsDescriptor || (IsMapEntry ? IsSpelledOut : !IsGroup);
 
     public OrderedDictionary<int, ProtoField> Fields { get; } = [];
 
@@ -94,6 +117,8 @@ internal sealed class ProtoField(string fullName, ProtoFile file, FieldDescripto
     public ProtoMessage? Message { get; set; }
 
     public ProtoEnum? Enum { get; set; }
+
+    public ProtoMessage? Extendee { get; set; }
 
     public bool IsRepeated => proto.Label == FieldLabel.Repeated;
 

@@ -72,7 +72,9 @@ internal sealed class ProtoLexer(string text)
         }
 
         bool isNumber = char.IsAsciiDigit(Peek(Peek() == '.' ? 1 : 0));
-        while (Names.IsLetter(Peek())
+
+        // Confluent's parser allows hyphens in names.
+        while (Names.IsLetter(Peek()) || (!isNumber && _at > start && Peek() == '-')
             || (isNumber && (Peek() == '.' || (Peek() is '+' or '-' && Peek(-1) is 'e' or 'E'))))
         {
             _at++;

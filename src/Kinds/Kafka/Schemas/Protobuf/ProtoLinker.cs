@@ -4,9 +4,10 @@ using static Quorate.Kafka.Schemas.Protobuf.ProtoFile;
 namespace Quorate.Kafka.Schemas.Protobuf;
 
 /// <summary>Declares the symbols of a descriptor, resolves its names and applies its options.</summary>
-internal sealed class ProtoLinker(ProtoFile file, SchemaMemory? memory)
+/// <remarks>Confluent's registry stores any text that follows the grammar, so most other faults are flaws.</remarks>
+internal sealed class ProtoLinker(ProtoFile file, IReadOnlyDictionary<string, ProtoFile> known, SchemaMemory? memory)
 {
-    public const string UnknownSyntax = "the syntax must be proto2 or proto3; editions are not supported";
+    public const string UnknownSyntax = "the file must have the syntax proto2 or proto3, or the edition 2023";
 
     // This is protoc's limit.
     private const int MaxNesting = 32;
@@ -14,13 +15,16 @@ internal sealed class ProtoLinker(ProtoFile file, SchemaMemory? memory)
     private readonly Budget _budget = new("schema", memory, MaxNesting);
 
     public static ProtoFile Link(
-        FileDescriptorProto proto, List<PendingOption> pending, Func<string, ProtoFile?> import,
+        ProtoFile file, List<PendingOption> pending, IReadOnlyDictionary<string, ProtoFile> known,
         SchemaMemory? memory = null)
     {
-        if (proto.Syntax is not ("" or "proto2" or "proto3")) { throw Invalid("its syntax", UnknownSyntax); }
-        var file = new ProtoFile(proto);
-        var linker = new ProtoLinker(file, memory);
-        linker.Import(import);
+        if (file.Proto.Syntax is not ("" or "proto2" or "proto3" or "editions"))
+        {
+            throw Invalid("its syntax", UnknownSyntax);
+        }
+
+        var linker = new ProtoLinker(file, known, memory);
+        linker.Import();
         linker.DeclareFile();
         foreach (ProtoField field in file.Declared.OfType<ProtoField>()) { linker.Resolve(field); }
         var options = new ProtoOptions(file, linker._budget);
@@ -29,16 +33,32 @@ internal sealed class ProtoLinker(ProtoFile file, SchemaMemory? memory)
         return file;
     }
 
-    private void Import(Func<string, ProtoFile?> import)
+    private void Import()
     {
+        FileDescriptorProto proto = file.Proto;
         Dictionary<string, ProtoFile> visible = [];
-        HashSet<int> exported = [.. file.Proto.PublicDependency];
+        HashSet<int> exported = [.. proto.PublicDependency], weak = [.. proto.WeakDependency];
         HashSet<string> seen = [];
-        foreach ((int index, string path) in file.Proto.Dependency.Index())
+
+        // The descriptor keeps only the imports that its readers can load.
+        string[] paths = [.. proto.Dependency];
+        proto.Dependency.Clear();
+        proto.PublicDependency.Clear();
+        proto.WeakDependency.Clear();
+        foreach ((int index, string path) in paths.Index())
         {
-            if (!seen.Add(path)) { throw Invalid($"the import '{path}'", "it is listed twice"); }
-            ProtoFile imported = visible[path] = import(path)
-                ?? throw Invalid($"the import '{path}'", "no reference has this name, and the registry reads no files");
+            if (!known.TryGetValue(path, out ProtoFile? imported) || !seen.Add(path))
+            {
+                file.Tolerate($"the import '{path}'", imported is null
+                    ? "no reference has this name, and the registry reads no files"
+                    : "it is listed twice");
+                continue;
+            }
+
+            if (exported.Contains(index)) { proto.PublicDependency.Add(proto.Dependency.Count); }
+            if (weak.Contains(index)) { proto.WeakDependency.Add(proto.Dependency.Count); }
+            proto.Dependency.Add(path);
+            visible[path] = imported;
             foreach ((string name, ProtoFile other) in imported.PublicImports.Prepend(new(path, imported)))
             {
                 visible.TryAdd(_budget.Pay(name), other);
@@ -58,7 +78,7 @@ internal sealed class ProtoLinker(ProtoFile file, SchemaMemory? memory)
         if (!file.Symbols.TryAdd(_budget.Pay(symbol.FullName), symbol)
             && (symbol, file.Symbols[symbol.FullName]) is not (ProtoPackage, ProtoPackage))
         {
-            throw Invalid(symbol.FullName, "the name is already defined");
+            file.Tolerate(symbol.FullName, "the name is already defined");
         }
     }
 
@@ -66,7 +86,7 @@ internal sealed class ProtoLinker(ProtoFile file, SchemaMemory? memory)
     {
         if (!file.Extensions.TryAdd((_budget.Pay(field.Proto.Extendee[1..]), field.Proto.Number), field))
         {
-            throw Invalid(field.FullName, $"another extension has the number {field.Proto.Number}");
+            file.Tolerate(field.FullName, $"another extension has the number {field.Proto.Number}");
         }
     }
 
@@ -79,15 +99,22 @@ internal sealed class ProtoLinker(ProtoFile file, SchemaMemory? memory)
         return symbol;
     }
 
-    private static string Member(ProtoSymbol owner, string name) =>
-        Names.CheckedPath(Names.Join(owner.FullName, Names.Checked(name)));
+    private string Member(ProtoSymbol owner, string name) => Checked(Names.Join(owner.FullName, name), name);
+
+    private string Checked(string fullName, string last)
+    {
+        if (Names.Flaw(last) is { } flaw) { file.Flaws.Add(SchemaException.Shorten(flaw)); }
+        return fullName.Length <= Names.MaxLength
+            ? fullName
+            : throw new SchemaException($"A name is longer than {Names.MaxLength} characters: {fullName}");
+    }
 
     private void DeclareFile()
     {
         FileDescriptorProto proto = file.Proto;
         for (string package = proto.Package; package.Length > 0; package = Names.Parent(package))
         {
-            Declare(new ProtoPackage(Names.CheckedPath(package), file));
+            Declare(new ProtoPackage(Checked(package, Names.Last(package)), file));
         }
 
         file.Root = new(proto.Package, file, new()
@@ -103,8 +130,8 @@ internal sealed class ProtoLinker(ProtoFile file, SchemaMemory? memory)
             foreach (MethodDescriptorProto method in service.Method)
             {
                 ProtoSymbol user = Declare(new ProtoSymbol(Member(owner, method.Name), file));
-                method.InputType = MessageName(method.InputType, user);
-                method.OutputType = MessageName(method.OutputType, user);
+                method.InputType = AbsoluteName(FindMessage(method.InputType, user));
+                method.OutputType = AbsoluteName(FindMessage(method.OutputType, user));
             }
         }
     }
@@ -118,7 +145,7 @@ internal sealed class ProtoLinker(ProtoFile file, SchemaMemory? memory)
             ProtoField field = Declare(new ProtoField(Member(owner, proto.Name), file, proto));
             if (!owner.Fields.TryAdd(proto.Number, field))
             {
-                throw Invalid(field.FullName, $"another field has the number {proto.Number}");
+                file.Tolerate(field.FullName, $"another field has the number {proto.Number}");
             }
         }
 
@@ -153,29 +180,51 @@ internal sealed class ProtoLinker(ProtoFile file, SchemaMemory? memory)
         }
     }
 
-    private ProtoSymbol FindType(string name, ProtoSymbol user) =>
-        file.Resolve(name, Names.Parent(user.FullName), _budget) is { } type and (ProtoMessage or ProtoEnum)
-            ? type
-            : throw Invalid(user.FullName, $"the type '{name}' is defined neither in this file nor in its imports");
+    private ProtoSymbol FindType(string name, ProtoSymbol user)
+    {
+        if (file.Resolve(name, Names.Parent(user.FullName), _budget) is { } type and (ProtoMessage or ProtoEnum))
+        {
+            return type;
+        }
 
-    private string MessageName(string name, ProtoSymbol user) => FindType(name, user) is ProtoMessage type
-        ? _budget.Pay($".{type.FullName}")
-        : throw Invalid(user.FullName, $"'{name}' is not a message");
+        string fullName = name.TrimStart('.');
+        file.Flaws.Add(
+            Invalid(user.FullName, $"the type '{name}' is defined neither in this file nor in its imports").Message,
+            key: fullName);
+        foreach ((string path, ProtoFile other) in known)
+        {
+            ProtoSymbol? found = other.Symbols.GetValueOrDefault(_budget.Pay(fullName))
+                ?? other.Symbols.GetValueOrDefault(Names.Join(file.Proto.Package, fullName));
+            if (found is not (ProtoMessage or ProtoEnum) || found.File != other) { continue; }
+            if (!file.Proto.Dependency.Contains(path)) { file.Proto.Dependency.Add(path); }
+            return found;
+        }
+
+        // An unknown type is compared by its name.
+        _budget.Spend(4 * Budget.ObjectSteps);
+        return new ProtoMessage(fullName, new(new(), file.Flaws), new());
+    }
+
+    private ProtoMessage FindMessage(string name, ProtoSymbol user) =>
+        FindType(name, user) as ProtoMessage ?? throw Invalid(user.FullName, $"'{name}' is not a message");
+
+    private string AbsoluteName(ProtoSymbol type) => _budget.Pay($".{type.FullName}");
 
     private void Resolve(ProtoField field)
     {
         FieldDescriptorProto proto = field.Proto;
         if (proto.HasExtendee)
         {
-            proto.Extendee = MessageName(proto.Extendee, field);
+            proto.Extendee = AbsoluteName(field.Extendee = FindMessage(proto.Extendee, field));
             AddExtension(field);
         }
 
         if (proto.HasType && ProtoParser.Scalars.Values.Contains(proto.Type)) { return; }
         ProtoSymbol type = FindType(proto.TypeName, field);
         (field.Message, field.Enum) = (type as ProtoMessage, type as ProtoEnum);
-        proto.TypeName = _budget.Pay($".{type.FullName}");
+        proto.TypeName = AbsoluteName(type);
         if (type is ProtoEnum) { proto.Type = FieldKind.Enum; }
         else if (proto.Type != FieldKind.Group) { proto.Type = FieldKind.Message; }
+        else if (type.File == file) { field.Message!.IsGroup = true; }
     }
 }

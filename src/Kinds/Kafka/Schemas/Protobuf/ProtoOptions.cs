@@ -25,26 +25,14 @@ internal sealed class ProtoOptions(ProtoFile file, Budget budget)
 
     public void Apply(PendingOption pending)
     {
-        string scope = budget.Pay(Names.Join(file.Proto.Package, pending.Scope).TrimEnd('.'));
-        ProtoToken value = pending.Option.Value;
-        if (pending.Target is not FieldDescriptorProto proto)
+        try { Set(pending); }
+        catch (SchemaException error)
         {
-            pending.Target.MergeFrom(Encode(TypeOf(pending.Target), [pending.Option], scope, 0));
-            if (pending is { Target: MessageOptions, Option.Name: "map_entry" })
-            {
-                ((ProtoMessage)file.Symbols[scope]).IsSpelledOut = true;
-            }
-        }
-        else if (pending.Option.Name == "json_name") { proto.JsonName = value.AsString(); }
-        else
-        {
-            var field = (ProtoField)file.Symbols[Names.Join(scope, proto.Name)];
-            proto.DefaultValue = Constant(field, value) switch
-            {
-                string text => text,
-                byte[] bytes => ProtoLexer.Escape(bytes),
-                var other => Text(field, other),
-            };
+            // This throws again if the budget was the reason.
+            budget.Spend();
+
+            // The options in descriptor.proto have changed their types between the versions of Protobuf.
+            if (file.Proto.Package != "google.protobuf") { file.Flaws.Add(error.Message, pending.Option.Name); }
         }
     }
 
@@ -70,8 +58,10 @@ internal sealed class ProtoOptions(ProtoFile file, Budget budget)
         FieldKind.Enum when field.Enum!.NumberOf.TryGetValue(token.Text, out int number) => (Int128)number,
         FieldKind.Enum when !field.File.IsProto3 || token.Text is not ['-' or (>= '0' and <= '9'), ..] =>
             throw token.Expected($"a value of {field.TypeName}"),
-        FieldKind.Uint32 or FieldKind.Fixed32 => token.AsInteger(0, uint.MaxValue),
-        FieldKind.Uint64 or FieldKind.Fixed64 => token.AsInteger(0, ulong.MaxValue),
+
+        // Java has no unsigned integers, so Confluent's client writes the large ones as negative numbers.
+        FieldKind.Uint32 or FieldKind.Fixed32 => token.AsInteger(int.MinValue, uint.MaxValue) & uint.MaxValue,
+        FieldKind.Uint64 or FieldKind.Fixed64 => token.AsInteger(long.MinValue, ulong.MaxValue) & ulong.MaxValue,
         FieldKind.Int64 or FieldKind.Sint64 or FieldKind.Sfixed64 => token.AsInteger(long.MinValue, long.MaxValue),
         _ => token.AsInteger(int.MinValue, int.MaxValue),
     };
@@ -107,6 +97,31 @@ internal sealed class ProtoOptions(ProtoFile file, Budget budget)
                 output.WriteSInt64((long)number);
                 break;
             default: output.WriteUInt64((ulong)(Int128)value); break;
+        }
+    }
+
+    private void Set(PendingOption pending)
+    {
+        string scope = budget.Pay(Names.Join(file.Proto.Package, pending.Scope).TrimEnd('.'));
+        ProtoToken value = pending.Option.Value;
+        if (pending.Target is not FieldDescriptorProto proto)
+        {
+            pending.Target.MergeFrom(Encode(TypeOf(pending.Target), [pending.Option], scope, 0));
+            if (pending is { Target: MessageOptions, Option.Name: "map_entry" }
+                && file.Symbols.GetValueOrDefault(scope) is ProtoMessage entry && entry.File == file)
+            {
+                entry.IsSpelledOut = true;
+            }
+        }
+        else if (pending.Option.Name == "json_name") { proto.JsonName = value.AsString(); }
+        else if (file.Symbols.GetValueOrDefault(Names.Join(scope, proto.Name)) is ProtoField field)
+        {
+            proto.DefaultValue = Constant(field, value) switch
+            {
+                string text => text,
+                byte[] bytes => ProtoLexer.Escape(bytes),
+                var other => Text(field, other),
+            };
         }
     }
 

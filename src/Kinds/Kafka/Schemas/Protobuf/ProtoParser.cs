@@ -6,7 +6,7 @@ using Google.Protobuf.Reflection;
 
 namespace Quorate.Kafka.Schemas.Protobuf;
 
-/// <summary>Parses the grammar of proto2 and proto3 into a descriptor, and hands that to the linker.</summary>
+/// <summary>Parses the grammar of Protobuf into a descriptor, and hands that to the linker.</summary>
 internal sealed class ProtoParser
 {
     public static readonly FrozenDictionary<string, FieldKind> Scalars = Enum.GetValues<FieldKind>()
@@ -16,6 +16,7 @@ internal sealed class ProtoParser
     // Confluent's registry gives every file this name.
     private readonly FileDescriptorProto _file = new() { Name = "default" };
     private readonly Budget _budget;
+    private readonly Flaws _flaws;
     private readonly List<PendingOption> _options = [];
     private readonly ProtoLexer _lexer;
     private ProtoToken _token;
@@ -27,6 +28,7 @@ internal sealed class ProtoParser
     private ProtoParser(string text, SchemaMemory? memory)
     {
         _budget = new("schema", memory);
+        _flaws = new(_budget);
         _lexer = new(text);
         _token = _lexer.Next();
         _following = _lexer.Next();
@@ -34,11 +36,12 @@ internal sealed class ProtoParser
 
     private bool IsProto3 => _file.Syntax == "proto3";
 
-    public static ProtoFile Parse(string text, Func<string, ProtoFile?> import, SchemaMemory? memory = null)
+    public static ProtoFile Parse(
+        string text, IReadOnlyDictionary<string, ProtoFile> known, SchemaMemory? memory = null)
     {
         var parser = new ProtoParser(text, memory);
-        parser.ReadFile();
-        return ProtoLinker.Link(parser._file, parser._options, import, memory);
+        parser.ReadFile(known);
+        return ProtoLinker.Link(new(parser._file, parser._flaws), parser._options, known, memory);
     }
 
     private ProtoToken Take()
@@ -59,14 +62,18 @@ internal sealed class ProtoParser
         if (!Accept(text)) { throw _token.Expected($"'{text}'"); }
     }
 
-    private string Word() => _token.Text is [var first, ..] && Names.IsLetter(first) && !char.IsAsciiDigit(first)
-        ? Names.Checked(Take().Text)
+    private string Word() => _token.Text is [var first, ..] && Names.IsLetter(first)
+        ? Take().Text
         : throw _token.Expected("a name");
+
+    private void Tolerate(SchemaException flaw, string key) => _flaws.Add(flaw.Message, key);
 
     private string Path()
     {
         StringBuilder path = new StringBuilder(Accept(".") ? "." : "").Append(Word());
-        while (Accept(".")) { path.Append('.').Append(Word()); }
+
+        // The lexer takes a part that begins with a digit for a number.
+        while (_token.Text is ['.', ..]) { path.Append(Accept(".") ? $".{Word()}" : Take().Text); }
         return path.ToString();
     }
 
@@ -74,10 +81,15 @@ internal sealed class ProtoParser
 
     private int Integer(int min, int max) => (int)Constant().AsInteger(min, max);
 
-    private void ReadFile()
+    private void ReadFile(IReadOnlyDictionary<string, ProtoFile> known)
     {
-        if (_token.Text == "edition") { throw _token.Invalid(ProtoLinker.UnknownSyntax); }
-        if (Accept("syntax"))
+        if (Accept("edition"))
+        {
+            Expect("=");
+            _file.Syntax = Take().AsString() == "2023" ? "editions" : throw _token.Invalid(ProtoLinker.UnknownSyntax);
+            Expect(";");
+        }
+        else if (Accept("syntax"))
         {
             Expect("=");
             _file.Syntax = _token.AsString() is "proto2" or "proto3"
@@ -112,7 +124,9 @@ internal sealed class ProtoParser
 
         // Confluent's registry knows its own options without their import.
         if (_options.Any(static one => one.Option.Name.StartsWith("(confluent.", StringComparison.Ordinal))
-            && !_file.Dependency.Any(static path => path.EndsWith("meta.proto", StringComparison.Ordinal)))
+            && !_file.Dependency.Any(path => path.EndsWith("meta.proto", StringComparison.Ordinal)
+                && known.GetValueOrDefault(path) is { } file && file.PublicImports.Values.Prepend(file)
+                    .Any(static one => one.Proto.Package.Split('.')[0] == "confluent")))
         {
             _file.Dependency.Add("confluent/meta.proto");
         }
@@ -183,9 +197,16 @@ internal sealed class ProtoParser
         bool isMap = _following.Text == "<" && Accept("map");
         if (isMap || field.HasOneofIndex)
         {
-            if (label is not null) { throw _token.Invalid("a map or a field of a oneof cannot have a label"); }
+            if (label is not null)
+            {
+                Tolerate(_token.Invalid("a map or a field of a oneof cannot have a label"), key: "extra label");
+                label = null;
+            }
         }
-        else if (label is null && !IsProto3) { throw _token.Expected("'optional', 'required' or 'repeated'"); }
+        else if (label is null && _file.Syntax is ("" or "proto2"))
+        {
+            Tolerate(_token.Expected("'optional', 'required' or 'repeated'"), key: "missing label");
+        }
 
         field.Label = label ?? (isMap ? FieldLabel.Repeated : FieldLabel.Optional);
         if (IsProto3 && label == FieldLabel.Optional) { field.Proto3Optional = true; }
@@ -209,7 +230,7 @@ internal sealed class ProtoParser
         else { ReadType(field).Name = Word(); }
 
         Expect("=");
-        field.Number = Integer(1, ProtoField.MaxNumber);
+        field.Number = Integer(0, int.MaxValue);
         ReadOptionList(() => _token.Text is "default" or "json_name" ? field : field.Options ??= new());
         if (field.Type == FieldKind.Group) { siblings.Add(ReadMessage(field.TypeName)); }
         else { Expect(";"); }
@@ -245,7 +266,11 @@ internal sealed class ProtoParser
     private List<(int First, int Last)> ReadReserved(RepeatedField<string> names, int min, int max)
     {
         List<(int, int)> ranges = [];
-        if (_token.Bytes is null) { ranges = ReadRanges(min, max); }
+        if (_file.Syntax == "editions" && _token.Text is [not ('-' or (>= '0' and <= '9')), ..])
+        {
+            do { names.Add(Word()); } while (Accept(","));
+        }
+        else if (_token.Bytes is null) { ranges = ReadRanges(min, max); }
         else
         {
             do { names.Add(Take().AsString()); } while (Accept(","));
@@ -337,6 +362,7 @@ internal sealed class ProtoParser
         _budget.Spend(Budget.ObjectSteps);
         if (!Accept(open)) { return Word(); }
         string name = Path();
+        if (Accept("/")) { name = $"{name}/{Path()}"; }
         Expect(close);
         return $"({name})";
     }

@@ -4,17 +4,39 @@ using Google.Protobuf.Reflection;
 
 namespace Quorate.Kafka.Schemas.Protobuf;
 
-/// <summary>Writes .proto text in the layout of Confluent's registry. Messages keep their indexes.</summary>
-internal sealed class ProtoPrinter(ProtoFile file, Budget budget, bool sorts)
+/// <summary>How a file is printed.</summary>
+[Flags]
+internal enum ProtoStyle
 {
+    /// <summary>The canonical form, in which messages keep the indexes that protoc gives them.</summary>
+    None = 0,
+
+    /// <summary>The normalized form.</summary>
+    Sorted = 1,
+
+    /// <summary>A reader that counts the declarations in the text gets the indexes of the file's sender.</summary>
+    SenderIndexes = 2,
+
+    /// <summary>Nothing depends on the indexes of map entries and groups.</summary>
+    Outline = 4,
+
+    /// <summary>Extensions are omitted, and so are custom options except Confluent's.</summary>
+    NoExtensions = 8,
+}
+
+/// <summary>Writes .proto text in the layout of Confluent's registry.</summary>
+internal sealed class ProtoPrinter(ProtoFile file, Budget budget, ProtoStyle style)
+{
+    private readonly bool _sorts = style.HasFlag(ProtoStyle.Sorted);
+    private readonly bool _hasExtensions = !style.HasFlag(ProtoStyle.NoExtensions);
     private readonly StringBuilder _text = new();
     private readonly ProtoOptions _options = new(file, budget);
     private string _scope = file.Proto.Package;
     private int _indent;
     private bool _startsSection;
 
-    public static string Print(ProtoFile file, bool sorts, SchemaMemory memory) =>
-        memory.Borrow(new ProtoPrinter(file, new("schema", memory), sorts).WriteFile);
+    public static string Print(ProtoFile file, ProtoStyle style, SchemaMemory memory) =>
+        memory.Borrow(new ProtoPrinter(file, new("schema", memory), style).WriteFile);
 
     private static string Range(int first, int last, int max) =>
         first == last ? $"{first}" : last == max ? $"{first} to max" : $"{first} to {last}";
@@ -26,13 +48,18 @@ internal sealed class ProtoPrinter(ProtoFile file, Budget budget, bool sorts)
         || word is "optional" or "required" or "repeated" or "group" or "message" or "enum" or "oneof" or "option"
             or "reserved" or "extend" or "extensions" or "stream";
 
-    private IEnumerable<T> Sorted<T>(IEnumerable<T> items, Func<T, int> key) => sorts ? items.OrderBy(key) : items;
+    private IEnumerable<T> Sorted<T>(IEnumerable<T> items, Func<T, int> key) => _sorts ? items.OrderBy(key) : items;
 
     private IEnumerable<T> Sorted<T>(IEnumerable<T> items, Func<T, string> key) =>
-        sorts ? items.OrderBy(key, StringComparer.Ordinal) : items;
+        _sorts ? items.OrderBy(key, StringComparer.Ordinal) : items;
 
     private IEnumerable<string> Options(IMessage? options) =>
-        Sorted(_options.Print(options, _scope), static one => one.Split(' ', 2)[0]);
+        Sorted(_options.Print(options, _scope).Where(IsShown), static one => one.Split(' ', 2)[0]);
+
+    // An edition is printed as proto2, which has no features.
+    private bool IsShown(string option) => option[0] == '('
+        ? _hasExtensions || option.StartsWith("(confluent.", StringComparison.Ordinal)
+        : !file.IsEdition || !option.StartsWith("features ", StringComparison.Ordinal);
 
     private void Line(string line)
     {
@@ -64,7 +91,7 @@ internal sealed class ProtoPrinter(ProtoFile file, Budget budget, bool sorts)
     // The canonical form has the name that people write: the shortest within the package, and the full one outside.
     private string TypeName(string absolute, string? scope = null)
     {
-        if (sorts) { return absolute; }
+        if (_sorts) { return absolute; }
         ProtoSymbol type = file.Symbols[absolute[1..]];
         string[] parts = type.FullName.Split('.');
         for (int first = type.File.Proto.Package == file.Proto.Package ? parts.Length - 1 : 0; first >= 0; first--)
@@ -125,10 +152,17 @@ internal sealed class ProtoPrinter(ProtoFile file, Budget budget, bool sorts)
 
     private void WriteMembers(ProtoMessage owner)
     {
-        // Confluent's Java client counts only the messages in the text, so entries that it declared before another
-        // message must stay there. It does not count them when it normalizes.
-        bool spellsOut = !sorts
-            && owner.Nested.Values.SkipWhile(static one => !one.IsSpelledOut).Any(static one => !one.IsMapEntry);
+        // Confluent's Java client counts only the messages in the text, so entries that the sender has counted before
+        // another message must stay there. An empty message stands for a group, which cannot be spelled out.
+        bool keepsIndexes = style.HasFlag(ProtoStyle.SenderIndexes), isOutline = style.HasFlag(ProtoStyle.Outline);
+        bool spellsOut = (keepsIndexes || !_sorts) && owner.Nested.Values
+            .SkipWhile(one => !(keepsIndexes ? one.IsMapEntry && one.IsCounted : one.IsSpelledOut))
+            .Any(static one => !one.IsMapEntry);
+        HashSet<ProtoMessage> replaced =
+        [
+            .. owner.Nested.Values.Reverse().SkipWhile(static one => !one.IsOrdinary)
+                .Where(one => keepsIndexes && one.IsGroup && one.IsCounted),
+        ];
         HashSet<ProtoMessage?> inline =
             [.. owner.Fields.Values.Concat(owner.Extensions).Where(IsInline).Select(static one => one.Message)];
         var unwritten = new Queue<ProtoMessage>(owner.Nested.Values);
@@ -141,23 +175,32 @@ internal sealed class ProtoPrinter(ProtoFile file, Budget budget, bool sorts)
         });
         Section(fields.Where(static one => one.Oneof is not null).GroupBy(static one => one.Proto.OneofIndex), oneof =>
             WriteFields($"oneof {owner.Proto.OneofDecl[oneof.Key].Name}", owner.Proto.OneofDecl[oneof.Key], oneof));
-        Section(Sorted(owner.Proto.ExtensionRange, static one => one.Start), one =>
+        Section(Sorted(owner.Proto.ExtensionRange.Where(_ => _hasExtensions), static one => one.Start), one =>
             Line($"extensions {Range(one.Start, one.End - 1, ProtoField.MaxNumber)}{Brackets(Options(one.Options))};"));
-        Section(owner.Extensions.GroupBy(static one => one.Proto.Extendee), extension =>
+        Section(owner.Extensions.Where(_ => _hasExtensions).GroupBy(static one => one.Proto.Extendee), extension =>
             WriteFields($"extend {TypeName(extension.Key)}", null, extension));
-        Section(unwritten, message => WriteMessage($"message {message.Proto.Name}", message));
+        Section(unwritten, WriteNested);
         foreach (EnumDescriptorProto type in owner.Proto.EnumType) { WriteEnum(type); }
 
         bool IsInline(ProtoField field) => field.Proto.Type == FieldKind.Group
-            || (field.IsMap && !spellsOut && field.Message!.Proto.Name == ProtoField.EntryName(field.Proto.Name));
+            || (field.IsMap && (!spellsOut || (keepsIndexes && !field.Message!.IsCounted))
+                && field.Message!.Proto.Name == ProtoField.EntryName(field.Proto.Name));
+
+        void WriteNested(ProtoMessage message)
+        {
+            string head = $"message {message.Proto.Name}";
+            if (replaced.Contains(message)) { Line($"{head}{ProtoMessage.PlaceholderSuffix} {{}}"); }
+            if (!inline.Contains(message) && !(isOutline && message.IsPlaceholder)) { WriteMessage(head, message); }
+        }
 
         // A map or a group declares a message, so the messages with lower indexes must come first.
         void WriteMessagesBefore(IEnumerable<ProtoField> next)
         {
+            if (isOutline) { return; }
             for (int count = next.Count(IsInline); count > 0 && unwritten.TryDequeue(out ProtoMessage? message);)
             {
                 if (inline.Contains(message)) { count--; }
-                else { WriteMessage($"message {message.Proto.Name}", message); }
+                WriteNested(message);
             }
         }
 

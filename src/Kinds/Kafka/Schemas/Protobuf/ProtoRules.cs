@@ -9,6 +9,12 @@ internal static class ProtoRules
     {
         foreach (ProtoSymbol symbol in file.Declared)
         {
+            if (symbol is ProtoMessage { IsMapEntry: true } entry && !IsValidEntry(entry.Proto))
+            {
+                throw ProtoFile.Invalid(
+                    entry.FullName, "a map needs one value and one key, which is an integer, a bool or a string");
+            }
+
             string? fault = symbol switch
             {
                 ProtoField field => FieldFault(field) ?? ExtensionFault(field, budget),
@@ -16,7 +22,7 @@ internal static class ProtoRules
                 ProtoEnum type => EnumFault(type),
                 _ => null,
             };
-            if (fault is not null) { throw ProtoFile.Invalid(symbol.FullName, fault); }
+            if (fault is not null) { file.Tolerate(symbol.FullName, fault); }
         }
     }
 
@@ -45,13 +51,22 @@ internal static class ProtoRules
 
     private static string? ExtensionFault(ProtoField field, Budget budget)
     {
-        if (!field.Proto.HasExtendee) { return null; }
-        var target = (ProtoMessage)field.File.Symbols[field.Proto.Extendee[1..]];
+        if (field.Extendee is not { } target) { return null; }
         budget.Spend(target.Proto.ExtensionRange.Count);
         return target.Proto.ExtensionRange.Any(one => one.Start <= field.Proto.Number && field.Proto.Number < one.End)
             ? null
             : $"{target.FullName} has no extension range with the number {field.Proto.Number}";
     }
+
+    private static bool IsValidEntry(DescriptorProto proto) =>
+        proto is
+        {
+            Field: [{ Name: "key", Number: 1 } key, { Name: "value", Number: 2, Type: not FieldKind.Group }],
+            NestedType: [], EnumType: [], Extension: [], ExtensionRange: [],
+        }
+        && proto.Field.All(static one => one.Label == FieldLabel.Optional)
+        && key.Type is not (FieldKind.Float or FieldKind.Double or FieldKind.Bytes)
+            and not (FieldKind.Enum or FieldKind.Message or FieldKind.Group);
 
     private static string? MessageFault(ProtoMessage message)
     {
@@ -62,18 +77,6 @@ internal static class ProtoRules
             .SetEquals(Enumerable.Range(0, proto.OneofDecl.Count)))
         {
             return "a oneof has no fields or is not declared";
-        }
-
-        if (message.IsMapEntry && !(proto is
-            {
-                Field: [{ Name: "key", Number: 1 } key, { Name: "value", Number: 2, Type: not FieldKind.Group }],
-                NestedType: [], EnumType: [], Extension: [], ExtensionRange: [],
-            }
-            && proto.Field.All(static one => one.Label == FieldLabel.Optional)
-            && key.Type is not (FieldKind.Float or FieldKind.Double or FieldKind.Bytes)
-                and not (FieldKind.Enum or FieldKind.Message or FieldKind.Group)))
-        {
-            return "a map needs one value and one key, which is an integer, a bool or a string";
         }
 
         if (message.File.IsProto3 && proto.Field.CountBy(ProtoField.JsonName).Any(static one => one.Value > 1))

@@ -31,7 +31,8 @@ internal static class WellKnownFiles
 
     public static ProtoFile Descriptors => Files.Value["google/protobuf/descriptor.proto"];
 
-    public static ProtoFile? Find(string path) => Files.Value.GetValueOrDefault(path);
+    public static IEnumerable<KeyValuePair<string, ProtoFile>> All =>
+        Files.Value.OrderBy(static one => one.Key, StringComparer.Ordinal);
 
     public static ProtoMessage Message(string name) => Descriptors.Root.Nested[name];
 
@@ -52,14 +53,17 @@ internal static class WellKnownFiles
             TimeofdayReflection.Descriptor,
         ];
         Dictionary<string, ProtoFile> files = [];
-        Func<string, ProtoFile?> import = files.GetValueOrDefault;
-        foreach (FileDescriptor file in google) { files[file.Name] = ProtoLinker.Link(file.ToProto(), [], import); }
-        files["confluent/meta.proto"] = ProtoParser.Parse(Meta, import);
-        files["confluent/type/variant.proto"] = ProtoParser.Parse(Variant, import);
+        foreach (FileDescriptor file in google)
+        {
+            files[file.Name] = ProtoLinker.Link(new(file.ToProto(), new(new("schema"))), [], files);
+        }
+
+        files["confluent/meta.proto"] = ProtoParser.Parse(Meta, files);
+        files["confluent/type/variant.proto"] = ProtoParser.Parse(Variant, files);
 
         // Confluent's Python client has the second path.
         files["confluent/type/decimal.proto"] = files["confluent/types/decimal.proto"] =
-            ProtoParser.Parse(Decimal, import);
+            ProtoParser.Parse(Decimal, files);
         return files.ToFrozenDictionary();
     }
 }

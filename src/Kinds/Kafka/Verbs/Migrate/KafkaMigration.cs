@@ -22,6 +22,9 @@ internal sealed class KafkaMigration(MigrationSides sides, Func<string, bool> is
     /// <summary>True to accept a source that may hide topics or groups from its user.</summary>
     public bool AcceptsHidden { get; init; }
 
+    /// <summary>Copies the schema registry. It is null if the user has named none.</summary>
+    public RegistryCopy? Registry { get; init; }
+
     private GroupCopy Groups => field ??= new(sides, _records.Positions.ContainsKey);
 
     /// <summary>Fails unless both sides answer, are different clusters, and there is something to copy.</summary>
@@ -67,6 +70,7 @@ internal sealed class KafkaMigration(MigrationSides sides, Func<string, bool> is
     /// <summary>Copies the topics, records and committed offsets that the source has now.</summary>
     public async Task CopyAsync(CancellationToken stop)
     {
+        await CopySchemasAsync(stop);
         await CopyTopicsAsync(updatesAll: true, stop);
         await _records.CatchUpAsync(stop);
         await Groups.CopyAsync(stop);
@@ -81,7 +85,12 @@ internal sealed class KafkaMigration(MigrationSides sides, Func<string, bool> is
         {
             bool updatesAll = sinceSettings.Elapsed > SettingsInterval;
             await CopyTopicsAsync(updatesAll, CancellationToken.None);
-            if (updatesAll) { sinceSettings.Restart(); }
+            if (updatesAll)
+            {
+                await CopySchemasAsync(CancellationToken.None);
+                sinceSettings.Restart();
+            }
+
             await _records.CatchUpAsync(CancellationToken.None);
             await Task.Delay(PollInterval, switching).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -92,8 +101,11 @@ internal sealed class KafkaMigration(MigrationSides sides, Func<string, bool> is
     /// <summary>Reads all records and committed offsets of both sides, and compares them.</summary>
     public async Task<MigrationReport> CompareAsync(CancellationToken stop)
     {
+        // The last records may name schemas that were registered after the registry was read.
+        await CopySchemasAsync(stop);
         sides.Log("comparing both sides");
-        var report = new MigrationReport { Topics = _copied.Count };
+        var report = new MigrationReport { Topics = _copied.Count, Schemas = Registry?.Count };
+        report.Differences.AddRange(Registry?.Differences ?? []);
         foreach (StreamPartition partition in _records.Positions.Keys.Order(StreamPartition.Order))
         {
             bool isCompacted = _topics.Compacted.Contains(partition.Topic);
@@ -104,11 +116,14 @@ internal sealed class KafkaMigration(MigrationSides sides, Func<string, bool> is
         report.Differences.AddRange((await WantedAsync(stop)).Except(_copied)
             .Select(static topic => $"topic {topic.Key}: the source has created or extended it since the copy."));
         sides.Log("Users and ACLs are not copied.");
+        if (Registry is null) { sides.Log("Schemas are copied only with --from-registry and --to-registry."); }
         return report;
     }
 
     private static IEnumerable<StreamPartition> PartitionsOf(string topic, int count) =>
         Enumerable.Range(0, count).Select(number => new StreamPartition(topic, number));
+
+    private Task CopySchemasAsync(CancellationToken stop) => Registry?.CopyAsync(stop) ?? Task.CompletedTask;
 
     private async Task<Dictionary<string, int>> WantedAsync(CancellationToken stop)
     {

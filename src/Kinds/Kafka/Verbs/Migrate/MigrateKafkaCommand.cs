@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using Quorate.Cli;
+using Quorate.Client.Calls;
 using Quorate.Kafka.Door;
 using Quorate.Kafka.Door.Client;
 using Quorate.Migrate;
@@ -21,6 +22,12 @@ internal static class MigrateKafkaCommand
         var to = new MigrationSideOptions(
             "to", "Kafka listeners of the destination, in the same form. Give several members for failover.",
             "with all permissions for topics and groups");
+        var fromRegistry = new MigrationSideOptions(
+            "from-registry", "URLs of the source's schema registry, separated by commas. Default: copy no schemas.",
+            "that may read all subjects and their settings", isRequired: false);
+        var toRegistry = new MigrationSideOptions(
+            "to-registry", "URLs of the destination's schema registry. Its user and TLS default to those of --to.",
+            "with all permissions for topics, and AlterConfigs on the cluster,", isRequired: false);
         var mechanism = new Option<string>("--from-sasl-mechanism")
         {
             Description = "How --from-user logs in. PLAIN sends the password, so use it with TLS. "
@@ -49,7 +56,8 @@ internal static class MigrateKafkaCommand
             "Copy the topics, settings, records and committed offsets of a running Kafka cluster, and follow its "
             + "changes. Records keep their offsets and timestamps. At the end, the command compares both sides record "
             + "by record. Run it again to continue an interrupted migration. Exit code 3 if a topic of the destination "
-            + "has other records, 12 if the two sides differ.",
+            + "has other records, 12 if the two sides differ. With --from-registry and --to-registry, it also copies "
+            + "the schemas with their ids.",
             "quorate migrate from-kafka --from kafka-1:9092,kafka-2:9092 --to 127.0.0.1:9092",
             "quorate migrate from-kafka --from kafka-1:9092 --to 127.0.0.1:9092 --topics 'orders.*'")
         {
@@ -57,21 +65,32 @@ internal static class MigrateKafkaCommand
         };
         from.AddTo(verb);
         to.AddTo(verb);
+        fromRegistry.AddTo(verb);
+        toRegistry.AddTo(verb);
         verb.SetAction(parsed =>
         {
             Regex wanted = Pattern(parsed.GetValue(topics) ?? ".*");
             TimeSpan limit = Common.TimeoutOf(parsed, timeout);
             var login = new SourceLogin(from.Tls(parsed) ?? new(), from.User(parsed), parsed.GetValue(mechanism)!);
             using var source = new SourceCluster(Servers(parsed, from), login, limit);
-            using var target = new StreamClient(Servers(parsed, to), to.Tls(parsed) ?? new(), to.User(parsed), limit)
+            UserLogin? user = to.User(parsed);
+            bool hasRegistry = fromRegistry.IsUsed(parsed) || toRegistry.IsUsed(parsed);
+            using RegistryLink? schemas = !hasRegistry ? null : new(
+                fromRegistry.Name, fromRegistry.Urls(parsed), fromRegistry.Tls(parsed),
+                fromRegistry.User(parsed), limit);
+            using RegistryLink? copies = !hasRegistry ? null : new(
+                toRegistry.Name, toRegistry.Urls(parsed), toRegistry.Tls(parsed) ?? to.Tls(parsed),
+                toRegistry.User(parsed) ?? user, limit);
+            using var target = new StreamClient(Servers(parsed, to), to.Tls(parsed) ?? new(), user, limit)
             {
                 AttemptTimeout = limit / 4,
                 LoginOptions = "--to-user or --to-cert",
             };
             InvocationConfiguration console = parsed.InvocationConfiguration;
-            var migration = new KafkaMigration(
-                new(source, target, limit, line => console.Error.WriteLine(TerminalText.Clean(line))), wanted.IsMatch)
+            Action<string> log = line => console.Error.WriteLine(TerminalText.Clean(line));
+            var migration = new KafkaMigration(new(source, target, limit, log), wanted.IsMatch)
             {
+                Registry = hasRegistry ? new(schemas!, copies!, log) : null,
                 AcceptsHidden = parsed.GetValue(visible),
             };
 

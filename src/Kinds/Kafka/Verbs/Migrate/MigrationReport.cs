@@ -18,7 +18,10 @@ internal sealed class MigrationReport
     /// <summary>The number of offsets that the destination's retention has deleted before the source's.</summary>
     public long Expired { get; set; }
 
-    /// <summary>A sentence for each partition or group that differs.</summary>
+    /// <summary>The number of schema versions, or null if the registry was not copied.</summary>
+    public int? Schemas { get; init; }
+
+    /// <summary>A sentence for each partition, group or schema that differs.</summary>
     public List<string> Differences { get; } = [];
 
     /// <summary>Returns the report for programs.</summary>
@@ -28,6 +31,7 @@ internal sealed class MigrationReport
         ["topics"] = Topics,
         ["records"] = Records,
         ["groups"] = Groups,
+        ["schemas"] = Schemas ?? 0,
         ["expired"] = Expired,
         ["differences"] = new JsonArray([.. Differences.Select(static text => JsonValue.Create(text))]),
     }.ToJsonString();
@@ -36,5 +40,6 @@ internal sealed class MigrationReport
     public string ToText() => Differences.Count > 0
         ? string.Join(Environment.NewLine, Differences.Select(static text => $"DIFFERENT: {TerminalText.Clean(text)}"))
         : $"equal: {Topics} topics, {Records} records, {Groups} consumer groups"
+            + (Schemas is null ? "" : $", {Schemas} schema versions")
             + (Expired > 0 ? $"; retention has already deleted {Expired} older offsets in the destination" : "");
 }
