@@ -130,17 +130,28 @@ public sealed class RegistryTests : IDisposable
     }
 
     [Theory]
-    [InlineData(FeatureLevel.FifthRelease, "error 40408")]
-    [InlineData(FeatureLevel.SixthRelease, "{'compatibilityLevel':'FULL'}")]
-    public async Task Settings_outlive_a_soft_deletion(int level, string expected)
+    [InlineData(FeatureLevel.FifthRelease, "")]
+    [InlineData(FeatureLevel.SixthRelease, "NONE")]
+    public void Settings_outlive_a_soft_deletion(int level, string kept)
     {
-        _door.Node.Level = level;
-        await _client.AskAsync("PUT /config/s", "{'compatibility':'FULL'}");
-        await _client.RegisterAsync("s", Empty);
-        await _client.ExpectAsync("[1]", "DELETE /subjects/s");
-        await _client.ExpectAsync(expected, "GET /config/s");
-        await _client.ExpectAsync("[1]", "DELETE /subjects/s?permanent=true");
-        await _client.ExpectAsync("error 40408", "GET /config/s");
+        var shard = new StreamsHarness { Level = level };
+        shard.Do(new ConfigureSubject("s", IsMode: false, new("NONE")).Write);
+        shard.Do(new RegisterSchema("s", new(1, "AVRO", "\"int\"", []), null, 0) { CheckedLevel = "NONE" }.Write);
+        shard.Do(new DeleteSchemas("s", 0, IsPermanent: false).Write);
+        Assert.Equal(kept, SubjectSettings.Own(shard.Store, "s").Level);
+        shard.Do(new DeleteSchemas("s", 0, IsPermanent: true).Write);
+        Assert.False(SubjectSettings.Own(shard.Store, "s").HasConfig);
+    }
+
+    [Fact]
+    public void An_entry_of_release_5_stores_no_outline_and_no_new_setting()
+    {
+        var shard = new StreamsHarness { Level = FeatureLevel.FifthRelease };
+        shard.Do(new ConfigureSubject("s", IsMode: false, new(Validates: false)).Write);
+        var command = new RegisterSchema("s", new(1, "AVRO", "\"int\"", []), null, 0) { CheckedLevel = "BACKWARD" };
+        shard.Do((command with { Outline = 1 }).Write);
+        Assert.False(SubjectSettings.Own(shard.Store, "s").HasConfig);
+        Assert.Empty(SchemaQueries.AllVersions(shard.Store));
     }
 
     [Fact]

@@ -26,7 +26,7 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
         string[] problems = [.. CompareForms(reader, writer)];
         if (problems.Length > 0 && !Covers(reader, writer)) { return problems; }
         return reader.Kind == "oneOf" && AddsOverlap(reader, writer)
-            ? [Problem("ONE_OF_OVERLAPS", reader.Keywords.Place, "a value of the writer matches several alternatives")]
+            ? [Problem("ONE_OF_OVERLAPS", reader.Keywords.Place, "a value may match several alternatives")]
             : [];
     }
 
@@ -44,13 +44,18 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
         JsonRule[] written = writer.IsChoice ? writer.Parts : [writer];
         JsonRule[] changed =
             [.. reader.Parts.Where((part, i) => !(isExclusive && i < written.Length && Reads(written[i], part)))];
-        return written.Any(old => Count(changed, old) > 0
-            && Count(reader.Parts, old) > Math.Max(1, isExclusive ? Count(written, old) : 1));
+        return written.Any(old => Overlapping(changed, old).Length > 0
+            && Overlapping(reader.Parts, old) is { Length: > 1 } parts
+            && !IsExcluded(old, old) && parts.Count(part => !IsExcluded(part, old)) > 1);
 
-        int Count(JsonRule[] parts, JsonRule old)
+        // The values of one alternative of the writer match none of its others.
+        bool IsExcluded(JsonRule part, JsonRule old) =>
+            isExclusive && written.Any(other => other != old && Reads(other, part));
+
+        JsonRule[] Overlapping(JsonRule[] parts, JsonRule old)
         {
             Budget.Spend(parts.Length / 8);
-            return parts.Count(part => Values.Overlap(part, old) ?? (Reads(part, old) || Reads(old, part)));
+            return [.. parts.Where(part => Values.MayOverlap(part, old, (a, b) => Reads(a, b) || Reads(b, a)))];
         }
     }
 
@@ -60,7 +65,12 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
         if (reader.Parts is [var onlyRead]) { return Problems(onlyRead, writer); }
         if (writer.Parts is [var onlyWritten]) { return Problems(reader, onlyWritten); }
         if (reader.IsChoice && reader.Parts.Any(part => Reads(part, writer))) { return []; }
-        if (writer.Kind == "allOf" && writer.Parts.Any(part => Reads(reader, part))) { return []; }
+        if (writer.Kind == "allOf")
+        {
+            if (writer.Parts.Any(part => Reads(reader, part))) { return []; }
+            JsonRule? closest = Array.Find(writer.Parts, part => part.Kind == reader.Kind);
+            if (closest is not null) { return Problems(reader, closest); }
+        }
 
         JsonKeywords read = reader.Keywords, written = writer.Keywords;
         if (reader.Kind != writer.Kind && (reader.Kind, writer.Kind) is not ("number", "integer"))
@@ -155,8 +165,12 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
             isReaderShorter ? (reader.Parts, writer.Parts) : (writer.Parts, reader.Parts);
         Dictionary<int, int> partners = [];
         return Enumerable.Range(0, few.Length).Where(index => !Assign(index, [])).Take(1).SelectMany(index =>
-            Problems(reader.Parts[index], writer.Parts[index]).Prepend(Problem(
+            Details(index).Prepend(Problem(
                 "COMBINED_TYPE_SUBSCHEMAS_CHANGED", place, $"part {index} has no compatible counterpart")));
+
+        IEnumerable<string> Details(int index) => reader.IsChoice
+            ? Problems(reader.Parts[index], writer.Parts[index])
+            : reader.Parts.SelectMany(part => Problems(part, writer));
 
         bool Assign(int index, HashSet<int> tried)
         {

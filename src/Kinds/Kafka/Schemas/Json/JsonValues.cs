@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 
 namespace Quorate.Kafka.Schemas.Json;
 
@@ -8,6 +9,7 @@ internal sealed class JsonValues(Budget budget)
     public static readonly string[] Types = ["null", "boolean", "integer", "number", "string", "array", "object"];
 
     private readonly Dictionary<JsonRule, string[]?> _listed = [];
+    private readonly Dictionary<(JsonRule, JsonRule), bool> _overlaps = [];
 
     /// <summary>Returns the texts of all values that a rule may allow, or null if it does not list them.</summary>
     public string[]? Listed(JsonRule rule)
@@ -63,29 +65,53 @@ internal sealed class JsonValues(Budget budget)
             "number" or "integer" when type == "number" => AllowsNumber(rule, value),
             _ when !Types.Contains(rule.Kind) => null,
             _ when rule.Kind != type => rule.Keywords.Has("type") ? false : null,
-            "string" when !rule.Keywords.Has("minLength", "maxLength", "pattern", "format") => true,
+            "string" => AllowsString(rule.Keywords, budget.Pay(value)),
             _ => type is "null" or "boolean" ? true : null,
         };
     }
 
-    /// <summary>Says whether two rules share a value, or returns null if that is unknown.</summary>
-    public bool? Overlap(JsonRule one, JsonRule other)
+    /// <summary>False if two rules share no value. For two objects, the caller decides.</summary>
+    public bool MayOverlap(JsonRule one, JsonRule other, Func<JsonRule, JsonRule, bool> objectsOverlap)
     {
         (one, other) = (one.Resolved, other.Resolved);
-        if (Listed(one) is null) { (one, other) = (other, one); }
+        if (Listed(other) is not null || (other.IsCombined && Listed(one) is null)) { (one, other) = (other, one); }
         if (Listed(one) is { } values)
         {
             budget.Spend(values.Length / 8);
-            return values.Aggregate((bool?)false, (found, value) => found | Allows(other, value));
+            return values.Any(value => Allows(other, value) != false);
         }
 
-        if ((one.Kind, other.Kind) is ("number" or "integer", "number" or "integer"))
+        if (one.IsCombined)
         {
-            double low = Math.Max(Lowest(one), Lowest(other)), high = Math.Min(Highest(one), Highest(other));
-            return low <= high;
+            using Budget.Level level = budget.Enter();
+            budget.Spend(one.Parts.Length);
+            if (!_overlaps.TryAdd((one, other), true)) { return _overlaps[(one, other)]; }
+            return _overlaps[(one, other)] = one.IsChoice
+                ? one.Parts.Any(part => MayOverlap(part, other, objectsOverlap))
+                : one.Parts.All(part => MayOverlap(part, other, objectsOverlap));
         }
 
-        return Types.Contains(one.Kind) && Types.Contains(other.Kind) && one.Kind != other.Kind ? false : null;
+        return (one.Kind, other.Kind) switch
+        {
+            ("false", _) or (_, "false") => false,
+            ("number" or "integer", "number" or "integer") =>
+                Math.Max(Lowest(one), Lowest(other)) <= Math.Min(Highest(one), Highest(other)),
+            ("string", "string") => Fits(one, other, "Length") && Fits(other, one, "Length"),
+            ("array", "array") => Fits(one, other, "Items") && Fits(other, one, "Items"),
+            ("object", "object") => objectsOverlap(one, other),
+            _ => !Types.Contains(one.Kind) || !Types.Contains(other.Kind),
+        };
+
+        static bool Fits(JsonRule low, JsonRule high, string size) =>
+            !((double?)low.Keywords[$"min{size}"] > (double?)high.Keywords[$"max{size}"]);
+    }
+
+    private static bool? AllowsString(JsonKeywords keywords, string value)
+    {
+        int length = JsonElement.Parse(value).GetString()!.EnumerateRunes().Count();
+        return length < (double?)keywords["minLength"] || length > (double?)keywords["maxLength"] ? false
+            : keywords.Has("pattern", "format", "contentEncoding") ? null
+            : true;
     }
 
     private static double Lowest(JsonRule rule) => Math.Max(
