@@ -51,8 +51,8 @@ public sealed class MigrateFromKafkaTests
         const string Address = """{"schema":"{\"type\":\"fixed\",\"name\":\"a-b.Address\",\"size\":1}"}""";
         const string Order =
             """{"schema":"[\"a-b.Address\"]","references":[{"name":"a","subject":"z/address","version":1}]}""";
-        using var source = new KafkaCluster(1, hasRegistry: true);
-        using var target = new KafkaCluster(1, hasRegistry: true);
+        using var source = new KafkaCluster(1, shards: 1, replicas: 1, hasRegistry: true);
+        using var target = new KafkaCluster(1, shards: 1, replicas: 1, hasRegistry: true);
         using var http = new HttpClient();
         Stream(source, "create orders");
         Stream(target, "create other");
