@@ -56,8 +56,8 @@ internal static class MigrateKafkaCommand
             "Copy the topics, settings, records and committed offsets of a running Kafka cluster, and follow its "
             + "changes. Records keep their offsets and timestamps. At the end, the command compares both sides record "
             + "by record. Run it again to continue an interrupted migration. Exit code 3 if a topic of the destination "
-            + "has other records, 12 if the two sides differ. With --from-registry and --to-registry, it also copies "
-            + "the schemas with their ids.",
+            + "has other records, 12 if the two sides differ. With --from-registry and --to-registry, it also brings "
+            + "along the schemas with their ids.",
             "quorate migrate from-kafka --from kafka-1:9092,kafka-2:9092 --to 127.0.0.1:9092",
             "quorate migrate from-kafka --from kafka-1:9092 --to 127.0.0.1:9092 --topics 'orders.*'")
         {
