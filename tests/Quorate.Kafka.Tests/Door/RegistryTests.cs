@@ -130,6 +130,51 @@ public sealed class RegistryTests : IDisposable
     }
 
     [Theory]
+    [InlineData(FeatureLevel.FifthRelease, "")]
+    [InlineData(FeatureLevel.SixthRelease, "NONE")]
+    public void Settings_outlive_a_soft_deletion(int level, string kept)
+    {
+        var shard = new StreamsHarness { Level = level };
+        shard.Do(new ConfigureSubject("s", IsMode: false, new("NONE")).Write);
+        shard.Do(new RegisterSchema("s", new(1, "AVRO", "\"int\"", []), null, 0) { CheckedLevel = "NONE" }.Write);
+        shard.Do(new DeleteSchemas("s", 0, IsPermanent: false).Write);
+        Assert.Equal(kept, SubjectSettings.Own(shard.Store, "s").Level);
+        shard.Do(new DeleteSchemas("s", 0, IsPermanent: true).Write);
+        Assert.False(SubjectSettings.Own(shard.Store, "s").HasConfig);
+    }
+
+    [Fact]
+    public void An_entry_of_release_5_stores_no_outline_and_no_new_setting()
+    {
+        var shard = new StreamsHarness { Level = FeatureLevel.FifthRelease };
+        shard.Do(new ConfigureSubject("s", IsMode: false, new(Validates: false)).Write);
+        var command = new RegisterSchema("s", new(1, "AVRO", "\"int\"", []), null, 0) { CheckedLevel = "BACKWARD" };
+        shard.Do((command with { Outline = 1 }).Write);
+        Assert.False(SubjectSettings.Own(shard.Store, "s").HasConfig);
+        Assert.Empty(SchemaQueries.AllVersions(shard.Store));
+    }
+
+    [Fact]
+    public async Task The_default_mode_can_override_that_of_a_subject()
+    {
+        const string Override = "{'mode':'READONLY_OVERRIDE'}";
+        _door.Node.Level = FeatureLevel.FifthRelease;
+        await _client.ExpectAsync("error 42205", "PUT /mode", Override);
+        _door.Node.Level = FeatureLevel.Newest;
+        await _client.AskAsync("PUT /mode/s", "{'mode':'READWRITE'}");
+        await _client.ExpectAsync(Override, "PUT /mode", Override);
+        await _client.ExpectAsync("error 42205", Register, Body(Empty));
+    }
+
+    [Fact]
+    public async Task A_console_can_identify_the_registry()
+    {
+        string scope = await _client.FieldAsync("scope", "GET /v1/metadata/id");
+        Assert.Contains(_door.Keyspace.ClusterId, scope, StringComparison.Ordinal);
+        Assert.Matches(@"^\d+\.\d+\.\d+$", await _client.FieldAsync("version", "GET /v1/metadata/version"));
+    }
+
+    [Theory]
     [InlineData(Register, WithInt, "error 409")]
     [InlineData(Register, WithText, "id")]
     [InlineData("PUT /config", "{'compatibility':'BACKWARD_TRANSITIVE'}", "error 409")]
@@ -334,10 +379,11 @@ public sealed class RegistryTests : IDisposable
         await _client.RegisterAsync("s", Referring, Reference);
         await _client.AskAsync("PUT /config/s", "{'normalize':false}");
         using IReadView view = _door.Keyspace.ReadNow()!;
-        Assert.Equal("cfiruv", string.Concat(SchemaRows.Scan(view, [0x03, SchemaRows.Kind], static row =>
+        Assert.Equal("cfioruv", string.Concat(SchemaRows.Scan(view, [0x03, SchemaRows.Kind], static row =>
         {
             Assert.True(DumpedRows.IsWellFormed(row.Key, row.Value));
-            Assert.Equal(FeatureLevel.FifthRelease, DumpedRows.LevelOf(row.Key, row.Value));
+            int level = row.Key[2] == 'o' ? FeatureLevel.SixthRelease : FeatureLevel.FifthRelease;
+            Assert.Equal(level, DumpedRows.LevelOf(row.Key, row.Value));
             return (char)row.Key[2];
         }).Distinct()));
         Assert.False(DumpedRows.IsWellFormed(SchemaRows.Schema(1), [1, 2, 3]));
