@@ -45,8 +45,8 @@ public sealed class Contention
     /// Returns the keys whose last conflict is within <see cref="RetentionMilliseconds"/> of the given Unix time. The
     /// clock can move backward, so a conflict whose timestamp is too far in the future is excluded too.
     /// </summary>
-    public IEnumerable<ContendedKey> KeysAt(
-        long now) => _keys.Where(key => Math.Abs(now - key.LastConflictAt) < RetentionMilliseconds);
+    public IEnumerable<ContendedKey> KeysAt(long now) =>
+        _keys.Where(key => Math.Abs(now - key.LastConflictAt) < RetentionMilliseconds);
 
     /// <summary>Returns a copy of the list that includes a new conflict.</summary>
     /// <param name="name">The name of the key's lock.</param>

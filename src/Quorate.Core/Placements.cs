@@ -130,8 +130,8 @@ public sealed record MemberTraits(NodeId Node, string Zone, long Weight)
     public bool IsInRegion(string region) => string.IsNullOrEmpty(region) || Zone.Split('/')[0] == region;
 
     /// <summary>Returns the effective mode at a time on the same clock as <see cref="MaintenanceEnd"/>.</summary>
-    public MemberMode ModeAt(
-        long clock) => Mode == MemberMode.Maintenance && clock >= MaintenanceEnd ? MemberMode.Full : Mode;
+    public MemberMode ModeAt(long clock) =>
+        Mode == MemberMode.Maintenance && clock >= MaintenanceEnd ? MemberMode.Full : Mode;
 }
 
 /// <summary>The placement map's entry for one shard.</summary>
@@ -237,8 +237,8 @@ public sealed class PlacementTable
     public bool IsStandby(NodeId node) => Traits.GetValueOrDefault(node)?.IsStandby == true;
 
     /// <summary>Returns a shard's entry without the non-voting replicas of standby members, or null.</summary>
-    public ShardPlacements? FindWithoutStandby(
-        ShardId shard) => Find(shard) is { } found ? RemoveStandbyReplicas(found) : null;
+    public ShardPlacements? FindWithoutStandby(ShardId shard) =>
+        Find(shard) is { } found ? RemoveStandbyReplicas(found) : null;
 
     /// <summary>Returns a copy in which the shard's entry is added or replaced.</summary>
     public PlacementTable With(ShardPlacements shard)

@@ -41,8 +41,8 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     /// <summary>
     /// The number of assigned standby replicas, at least 1. The extra replica of a move in progress does not count.
     /// </summary>
-    public int ReplicaCountOf(
-        ShardId shard) => Math.Clamp(AssignedMembersOf(shard).Count, 1, Math.Max(1, ReplicationFactorOf(shard)));
+    public int ReplicaCountOf(ShardId shard) =>
+        Math.Clamp(AssignedMembersOf(shard).Count, 1, Math.Max(1, ReplicationFactorOf(shard)));
 
     /// <summary>
     /// The smallest number of standby replicas that intersects every majority of the shard's standby replicas. Data
@@ -53,6 +53,6 @@ public sealed class StandbyLayout(PlacementTable table, KeyspaceList keyspaces)
     /// <summary>
     /// True if the member is assigned a replica of the shard, and is not the target of a move in progress.
     /// </summary>
-    public bool HasStableAssignment(
-        NodeId member, ShardId shard) => AssignedMembersOf(shard).Take(ReplicationFactorOf(shard)).Contains(member);
+    public bool HasStableAssignment(NodeId member, ShardId shard) =>
+        AssignedMembersOf(shard).Take(ReplicationFactorOf(shard)).Contains(member);
 }

@@ -49,11 +49,11 @@ public class MemberClock : TimeProvider
     /// Returns a cancellation source that is cancelled after a delay on this clock, or when the given token is
     /// cancelled.
     /// </summary>
-    public CancellationTokenSource CreateTimeout(
-        TimeSpan time, CancellationToken stop) => new LinkedTimeout(time, this, stop);
+    public CancellationTokenSource CreateTimeout(TimeSpan time, CancellationToken stop) =>
+        new LinkedTimeout(time, this, stop);
 
-    private protected void Advance(
-        TimeSpan time) => Interlocked.Add(ref _skippedMilliseconds, (long)time.TotalMilliseconds);
+    private protected void Advance(TimeSpan time) =>
+        Interlocked.Add(ref _skippedMilliseconds, (long)time.TotalMilliseconds);
 
     private sealed class LinkedTimeout : CancellationTokenSource
     {

@@ -383,8 +383,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
     public void Reclaim(ShardId shard) => Post(core => core.Reclaim(shard));
 
     /// <inheritdoc/>
-    public void ReportCorruption(
-        ShardId shard, CorruptFileException damage) => Post(core => core.ReportCorruption(shard, damage));
+    public void ReportCorruption(ShardId shard, CorruptFileException damage) =>
+        Post(core => core.ReportCorruption(shard, damage));
 
     /// <inheritdoc/>
     public ShardStatus? StatusOf(ShardId shard) => _loops.Statuses.GetValueOrDefault(shard);

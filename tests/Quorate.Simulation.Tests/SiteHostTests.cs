@@ -176,8 +176,8 @@ public sealed class SiteHostTests : IDisposable
 
     private ShardId Site(int position) => Keyspace.Sites[position].Shard;
 
-    private SimNode[] HoldersOf(
-        ShardId site) => [.. _cluster.Nodes.Where(node => Keeper.Map.ShouldHost(node.Id, site))];
+    private SimNode[] HoldersOf(ShardId site) =>
+        [.. _cluster.Nodes.Where(node => Keeper.Map.ShouldHost(node.Id, site))];
 
     private void Until(Func<bool> condition) => _cluster.RunUntil(_ => condition(), TimeSpan.FromSeconds(60));
 

@@ -41,7 +41,8 @@ internal static class LeaveRules
             if (shard.ReplicationFactor > others.Length
                 && keyspaces?.RoleOf(shard.Shard).Erasure is { IsNone: false } code)
             {
-                return $"{nameOf(shard.Shard)} needs {shard.ReplicationFactor} members for its erasure code {code}, but only "
+                return $"{nameOf(shard.Shard)} needs {shard.ReplicationFactor} members for its "
+                    + $"erasure code {code}, but only "
                     + $"{others.Length} would remain; add a member first";
             }
 
@@ -51,14 +52,16 @@ internal static class LeaveRules
                 bool needsFactor = shard.Label.Length > 0 || keyspaces?.SiteOf(shard.Shard) is not null;
                 int largest = others.Length - 1 + (others.Length % 2);
                 string factor = others.Length == 2 && !needsFactor ? "all" : $"{largest}";
-                return $"{nameOf(shard.Shard)} needs {shard.ReplicationFactor} replicas, but only {others.Length} members would "
+                return $"{nameOf(shard.Shard)} needs {shard.ReplicationFactor} replicas, but only "
+                    + $"{others.Length} members would "
                     + "remain; add a member first, or lower the replication factor: quorate keyspace update "
                     + $"{nameOf(shard.Shard)} --replicas {factor}";
             }
 
             if (shard.ReplicationFactor == 0 && 2 * others.Count(static member => member.IsReachable) <= others.Length)
             {
-                return $"{nameOf(shard.Shard)} would lose its quorum: {others.Count(static member => !member.IsReachable)} "
+                return $"{nameOf(shard.Shard)} would lose its quorum: "
+                    + $"{others.Count(static member => !member.IsReachable)} "
                     + "of the other members are unreachable; start them first";
             }
         }

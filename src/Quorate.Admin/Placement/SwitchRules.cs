@@ -48,7 +48,8 @@ internal static class SwitchRules
             if (shard.ReplicationFactor <= fitting) { continue; }
             string name = report.Keyspaces.Find(shard.Shard)?.Name ?? "default";
             string which = shard.Label.Length == 0 ? "" : $" with the label {shard.Label}";
-            return $"keyspace {name} needs {shard.ReplicationFactor} members{which}, but the standby region has {fitting}; "
+            return $"keyspace {name} needs {shard.ReplicationFactor} members{which}, but the "
+                + $"standby region has {fitting}; "
                 + $"add standby members{which}";
         }
 

@@ -167,7 +167,8 @@ internal sealed class SetHistory
                     isFinal ? "lost add" : "stale read",
                     isFinal
                         ? $"An add to the set{_nameSuffix} was acknowledged, and the last read, which began later, does not show it: the value is lost."
-                        : $"An add to the set{_nameSuffix} was acknowledged, and a read that began later does not show it.",
+                        : $"An add to the set{_nameSuffix} was acknowledged, and a read that began "
+                            + "later does not show it.",
                     element, element.Add!, read.Operation);
             }
         }

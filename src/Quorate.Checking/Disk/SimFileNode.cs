@@ -199,8 +199,8 @@ internal sealed class SimFileNode : Inode
         return copy;
     }
 
-    private static byte[]? PageOf(
-        List<byte[]?> pages, int pageNumber) => pageNumber < pages.Count ? pages[pageNumber] : null;
+    private static byte[]? PageOf(List<byte[]?> pages, int pageNumber) =>
+        pageNumber < pages.Count ? pages[pageNumber] : null;
 
     private static void FlipIn(List<byte[]?> pages, int pageNumber, long bit)
     {

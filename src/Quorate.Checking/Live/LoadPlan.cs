@@ -55,8 +55,8 @@ public sealed class LoadPlan(Prng random)
     public bool HasFinalReads => _finalReads.Count > 0;
 
     /// <summary>The name of a key in histories.</summary>
-    public static string NameOf(
-        int key) => string.Create(CultureInfo.InvariantCulture, $"{key / KeysPerSet}.{key % KeysPerSet}");
+    public static string NameOf(int key) =>
+        string.Create(CultureInfo.InvariantCulture, $"{key / KeysPerSet}.{key % KeysPerSet}");
 
     /// <summary>Returns a client's next request.</summary>
     /// <param name="client">The client's number, from 0.</param>

@@ -63,7 +63,8 @@ public static class KeysFile
             ? keys
             : throw new WrongDataDirectoryException(
                 "the data directory is not encrypted, and it cannot be encrypted in place. Nothing was changed. "
-                + $"Remove {FlagPrefix}-file and {FlagPrefix}-command, or replace the member with one that has an empty data "
+                + $"Remove {FlagPrefix}-file and {FlagPrefix}-command, or replace the member with "
+                + "one that has an empty data "
                 + "directory. For a single member, run 'quorate restore OLD --data-dir NEW' with the key");
     }
 
@@ -145,7 +146,8 @@ public static class KeysFile
         }
 
         MasterKey master = masters.Find(id) ?? throw new WrongDataDirectoryException(
-            $"{requirement}, which is not among the given keys ({masters}). Nothing was changed. Add that key as another "
+            $"{requirement}, which is not among the given keys ({masters}). Nothing was changed. "
+            + "Add that key as another "
             + $"line to {FlagPrefix}-file, or to the output of {FlagPrefix}-command");
         byte[] plain = new byte[stored.Length - FileKey.Overhead];
         using FileKey wrapper = DataKeys.Derive(master.Bytes, [], Role);

@@ -210,6 +210,6 @@ public sealed class CertificateReloader
             new("valid-from", FormatTime(certificate.NotBefore)), new("valid-to", FormatTime(certificate.NotAfter)));
     }
 
-    private static string FormatTime(
-        DateTime time) => time.ToUniversalTime().ToString("u", CultureInfo.InvariantCulture);
+    private static string FormatTime(DateTime time) =>
+        time.ToUniversalTime().ToString("u", CultureInfo.InvariantCulture);
 }

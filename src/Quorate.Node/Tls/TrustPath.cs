@@ -104,7 +104,8 @@ internal sealed class TrustPath
         {
             return (
                 "untrusted",
-                $"{described} was not issued by a trusted certificate authority (CA); its issuer is '{certificate.Issuer}'");
+                $"{described} was not issued by a trusted certificate authority (CA); its issuer is "
+                + $"'{certificate.Issuer}'");
         }
 
         if (_status.HasFlag(X509ChainStatusFlags.NotTimeValid))

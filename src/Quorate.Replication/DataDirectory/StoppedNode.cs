@@ -90,8 +90,8 @@ public sealed class StoppedNode : IDisposable
     }
 
     /// <summary>Describes the node's replica of a shard; null if the replica is missing, damaged or empty.</summary>
-    public StoppedReplica? Find(
-        ShardId shard) => _replicas.TryGetValue(shard, out StoppedReplica replica) ? replica : null;
+    public StoppedReplica? Find(ShardId shard) =>
+        _replicas.TryGetValue(shard, out StoppedReplica replica) ? replica : null;
 
     /// <summary>Opens the state of a shard that <see cref="Find"/> has found.</summary>
     public IReadView OpenView(ShardId shard) => _node.FindAny(shard)!.Engine.OpenReadView();

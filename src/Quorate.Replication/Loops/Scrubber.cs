@@ -60,8 +60,8 @@ internal sealed class Scrubber(ShardLoop loop)
     /// <summary>True while a pass is in progress. Safe to read from any thread.</summary>
     public bool IsInPass { get; private set; }
 
-    private Replica? FindScrubbable(
-        ShardId shard) => loop.Find(shard) is { IsBlank: false, Damage: null } target ? target : null;
+    private Replica? FindScrubbable(ShardId shard) =>
+        loop.Find(shard) is { IsBlank: false, Damage: null } target ? target : null;
 
     private void ContinuePass()
     {

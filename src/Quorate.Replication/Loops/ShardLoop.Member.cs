@@ -128,8 +128,8 @@ public sealed partial class ShardLoop
     /// <summary>
     /// Asks the node to compare its replica of a shard with the shard map again, because the replica has changed.
     /// </summary>
-    internal void RequestReconcile(
-        ShardId shard) => RunOnSystemLoop(() => _member.Reconciler.ScheduleComparison(shard));
+    internal void RequestReconcile(ShardId shard) =>
+        RunOnSystemLoop(() => _member.Reconciler.ScheduleComparison(shard));
 
     /// <summary>Asks for <see cref="NodeCore.Reclaim"/> of a shard that may be on another loop.</summary>
     internal void Reclaim(ShardId shard) => RunOnSystemLoop(() => _member.Reclaim(shard, ValueErasure.Large));
@@ -196,8 +196,8 @@ public sealed partial class ShardLoop
 
     // No election will happen while the member waits to rule out a takeover by the standby region, so a request for a
     // leaderless shard fails immediately.
-    private bool AwaitsTakeoverCheck(
-        ShardId shard) => View.AwaitsTakeoverCheck && Find(shard) is { Leader.IsNone: true };
+    private bool AwaitsTakeoverCheck(ShardId shard) =>
+        View.AwaitsTakeoverCheck && Find(shard) is { Leader.IsNone: true };
 
     // The client's session has seen a shard that this node does not know yet, so the requested shard may have moved or
     // been deleted. Read the shard map linearizably first, and then retry the request.

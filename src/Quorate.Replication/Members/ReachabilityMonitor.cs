@@ -88,8 +88,8 @@ internal sealed class ReachabilityMonitor(ShardLoop loop, Replica replica)
     }
 
     // If a notice is already pending, only the members that are in both lists count as reachable.
-    private void QueueNotice(
-        NodeId[] reachable) => _pendingNotice = [.. reachable.Intersect(_pendingNotice ?? reachable)];
+    private void QueueNotice(NodeId[] reachable) =>
+        _pendingNotice = [.. reachable.Intersect(_pendingNotice ?? reachable)];
 
     // Followers exchange no messages, so a new leader can at first only check whether their nodes are live.
     private bool IsReachable(ReplicaId other) => other == replica.Id || (replica.Peers.IsNodeReachable(other)

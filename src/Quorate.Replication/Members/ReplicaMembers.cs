@@ -171,8 +171,8 @@ internal sealed class ReplicaMembers(ShardLoop loop, Replica replica, ByteWriter
     /// <summary>
     /// Records the nodes that a committed change names, and returns the change's embedded command, if any.
     /// </summary>
-    public QueuedCommand? ReadContext(
-        MembershipChange change) => HostRecords.ReadChangeContext(change.Context, _replicaNodes);
+    public QueuedCommand? ReadContext(MembershipChange change) =>
+        HostRecords.ReadChangeContext(change.Context, _replicaNodes);
 
     /// <summary>Returns a copy of <see cref="ReplicaNodes"/> that the caller may change.</summary>
     public SortedList<ReplicaId, NodeId> CopyReplicaNodes() => new(_replicaNodes);

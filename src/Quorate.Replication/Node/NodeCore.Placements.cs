@@ -31,8 +31,8 @@ public sealed partial class NodeCore
     public ImmutableArray<NodeId> NodesHosting(ShardId shard) => Map.NodesHosting(shard, Map.IsStandby(Config.Node));
 
     /// <summary>Begins a planned switchover to the standby region; see <see cref="PlacementChange.Switch"/>.</summary>
-    public void BeginSwitchover(
-        NodeId to, Action<RequestOutcome> completed) => ProposeMapChange(HostCommand.Switchover(to), completed);
+    public void BeginSwitchover(NodeId to, Action<RequestOutcome> completed) =>
+        ProposeMapChange(HostCommand.Switchover(to), completed);
 
     /// <summary>True if this node's replica of the shard was removed from its group. Thread-safe.</summary>
     public bool IsRemovedFrom(ShardId shard) => _replicas.TryGetValue(shard, out Replica? replica) && replica.IsTombstoned;

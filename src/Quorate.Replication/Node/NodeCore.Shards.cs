@@ -105,8 +105,8 @@ public sealed partial class NodeCore
     public ShardStatus? StatusOf(ShardId shard) => FindUnchecked(shard)?.Status();
 
     /// <summary>The followers and the last entries of a shard; null if this node has no such shard.</summary>
-    public ShardDetail? DetailOf(
-        ShardId shard, int entries) => FindUnchecked(shard)?.Detail(entries, SystemLoop.Liveness);
+    public ShardDetail? DetailOf(ShardId shard, int entries) =>
+        FindUnchecked(shard)?.Detail(entries, SystemLoop.Liveness);
 
     /// <summary>True if this node has a replica of the shard, and that replica is asleep.</summary>
     public bool IsAsleep(ShardId shard) => FindUnchecked(shard) is { IsAsleep: true };

@@ -118,8 +118,8 @@ internal sealed class LeaderBalancer
     private long LoadAfter(NodeId member, ShardId keyspace) =>
         12 * (LeaderCount(member, keyspace) + 1) / _members[member].Weight;
 
-    private int LeaderCount(
-        NodeId member, ShardId keyspace = default) => _leaderCounts.GetValueOrDefault((member, keyspace));
+    private int LeaderCount(NodeId member, ShardId keyspace = default) =>
+        _leaderCounts.GetValueOrDefault((member, keyspace));
 
     private ShardId ShardedKeyspaceOf(ShardId shard) =>
         _report.Keyspaces.Find(shard) is { DataRole.HasSlots: true } keyspace ? keyspace.Shard : default;

@@ -249,7 +249,8 @@ public sealed record PlacementPlan(ImmutableArray<PlacementStep> Steps, Immutabl
         // Other steps and surplus replicas must finish first, or replicas would move back and forth.
         ShardPlacements[] placed =
             [.. draft.Shards.Where(shard => shard.ReplicationFactor > 0 && !draft.IsGrowing(shard))];
-        if (!draft.Steps.IsEmpty || placed.Any(static entry => PlanDraft.HostsOf(entry).Length > entry.ReplicationFactor))
+        if (!draft.Steps.IsEmpty
+            || placed.Any(static entry => PlanDraft.HostsOf(entry).Length > entry.ReplicationFactor))
         {
             return;
         }

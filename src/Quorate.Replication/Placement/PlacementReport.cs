@@ -107,8 +107,8 @@ public sealed record PlacementReport(PlacementTable Table, ImmutableArray<NodeFa
     public PlacementReport WithoutStaleLoad() => this with { Nodes = [.. Nodes.Select(member => member with { Load = CurrentLoadOf(member) })] };
 
     /// <summary>Returns a copy of this report with only the members that have the given label.</summary>
-    public PlacementReport WithLabel(
-        string label) => this with { Nodes = [.. Nodes.Where(member => member.HasLabel(label))] };
+    public PlacementReport WithLabel(string label) =>
+        this with { Nodes = [.. Nodes.Where(member => member.HasLabel(label))] };
 
     /// <summary>Returns every group, in order of shard id.</summary>
     public IEnumerable<PlacedGroup> Groups()

@@ -159,8 +159,8 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
     }
 
     /// <summary>Records a standby member's report of its replicas' progress.</summary>
-    public void RecordReport(
-        NodeId from, Dictionary<ShardId, StandbyReplicaStatus> replicas) => _standbyReports[from] = replicas;
+    public void RecordReport(NodeId from, Dictionary<ShardId, StandbyReplicaStatus> replicas) =>
+        _standbyReports[from] = replicas;
 
     /// <summary>True if there was contact with a member within the last three load report intervals.</summary>
     public bool HasRecentContact(NodeId member) =>

@@ -154,7 +154,8 @@ internal sealed class PlanDraft
     {
         long size = SizeOf(shard);
         NodeDraft? source = _nodes.GetValueOrDefault(from);
-        if (IsFull || (source is { Facts.IsLost: false } && !HasMoveCapacity(source.OutgoingMoves, source.BytesOut, size)))
+        if (IsFull
+            || (source is { Facts.IsLost: false } && !HasMoveCapacity(source.OutgoingMoves, source.BytesOut, size)))
         {
             return false;
         }

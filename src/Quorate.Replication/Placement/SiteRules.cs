@@ -14,8 +14,8 @@ internal sealed class SiteRules(KeyspaceList keyspaces, PlacementTable table, IE
     /// <summary>
     /// True for a site with a replication factor. After an offline restore, a site has no replication factor.
     /// </summary>
-    public bool IsManagedSite(
-        ShardPlacements shard) => shard.ReplicationFactor > 0 && keyspaces.RoleOf(shard.Shard).IsRedundant;
+    public bool IsManagedSite(ShardPlacements shard) =>
+        shard.ReplicationFactor > 0 && keyspaces.RoleOf(shard.Shard).IsRedundant;
 
     /// <summary>False if the shard is a site that the member must not host.</summary>
     public bool AllowsHost(NodeId member, ShardPlacements shard) => !IsManagedSite(shard)

@@ -41,7 +41,8 @@ internal sealed class EntryApplier(
         Invariant.Holds(
             _deferredCommand.Number + _appliedBeforePause == 0
                 || (_interruptedIndex == entry.Index && (_deferredCommand.Number == 0 || !IsPaused)),
-            $"entry {entry.Index} resumes {_interruptedIndex} at command {_deferredCommand.Number} or after {_appliedBeforePause}");
+            $"entry {entry.Index} resumes {_interruptedIndex} at command {_deferredCommand.Number} "
+            + $"or after {_appliedBeforePause}");
         var reader = new EntryPayload.Reader(entry.Payload.Span);
         if (_interruptedIndex != entry.Index) { clock.Set(clock.Applied + reader.Elapsed); }
         int appliedCount = _appliedBeforePause;

@@ -91,6 +91,6 @@ public sealed class KnownMembers
 
     private static ulong Hex(string word) => ulong.Parse(word, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
 
-    private static string Line(
-        KnownMember member) => $"{member.Id.Value:x} {member.DeclaredLostAt:x} {member.PeerUrls}";
+    private static string Line(KnownMember member) =>
+        $"{member.Id.Value:x} {member.DeclaredLostAt:x} {member.PeerUrls}";
 }

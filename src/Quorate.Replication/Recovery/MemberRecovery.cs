@@ -73,7 +73,8 @@ internal sealed class MemberRecovery(NodeCore node)
         node.BeginStop();
         node.ReportAlarming(
             default, NodeEvent.DeclaredLost,
-            $"by={reporter.Value:x} reason=\"the cluster was recovered without this member, which must not serve again\"");
+            $"by={reporter.Value:x} reason=\"the cluster was recovered without this member, which "
+            + "must not serve again\"");
     }
 
     /// <summary>See <see cref="NodeCore.Recover"/>.</summary>

@@ -175,8 +175,8 @@ internal sealed class RecoveryPlanner
     // True if a survivor has yet to create its initial replica. That replica will start with the group's initial
     // membership. If a new membership were forced without that replica, the replica could form a quorum of the initial
     // membership with other replicas that are created late.
-    private bool IsBeingCreated(
-        SurvivingShard shard) => shard.Mapped.InitialVoters.Any(voter => AwaitsCreation(shard, voter));
+    private bool IsBeingCreated(SurvivingShard shard) =>
+        shard.Mapped.InitialVoters.Any(voter => AwaitsCreation(shard, voter));
 
     private bool AwaitsCreation(SurvivingShard shard, ReplicaLocation voter) =>
         _survivors.Contains(voter.Node) && _members.Contains(voter.Node) &&

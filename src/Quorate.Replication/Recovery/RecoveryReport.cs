@@ -58,8 +58,8 @@ public sealed record RecoveryReport(NodeId Member)
     public byte[] Encode() => RecoveryCodec.Encode(this);
 
     /// <summary>Returns a copy of the report with additional reachable peers.</summary>
-    public RecoveryReport WithReachablePeers(
-        IEnumerable<NodeId> peers) => this with { ReachablePeers = [.. ReachablePeers.Union(peers).Order()] };
+    public RecoveryReport WithReachablePeers(IEnumerable<NodeId> peers) =>
+        this with { ReachablePeers = [.. ReachablePeers.Union(peers).Order()] };
 
     internal static RecoveryReport Of(NodeCore node, ImmutableArray<Replica> replicas, ImmutableArray<NodeId> reachable)
     {

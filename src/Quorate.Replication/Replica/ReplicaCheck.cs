@@ -121,7 +121,8 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
             loop.ReportAlarming(
                 replica.Shard, "state-differs",
                 $"entry={now.At} replica={wrong.Replica} node={replica.NodeOf(wrong.Replica)} " +
-                $"hash={wrong.Hash:x16} agreed={now.MajorityHash:x16} by={ReplicasWithHash(now, now.MajorityHash!.Value)} " +
+                $"hash={wrong.Hash:x16} agreed={now.MajorityHash:x16} " +
+                $"by={ReplicasWithHash(now, now.MajorityHash!.Value)} " +
                 "next=\"the replica is set aside and rebuilt from the other replicas\"");
         }
 

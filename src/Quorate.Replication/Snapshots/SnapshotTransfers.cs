@@ -54,8 +54,8 @@ internal sealed class SnapshotTransfers(
     }
 
     // A voter that needs a snapshot is not new: it had the state, and has fallen behind.
-    private bool IsNewReplica(
-        ReplicaId member) => replica.Shard != ShardId.Cluster && raft.Membership.IsLearner(member);
+    private bool IsNewReplica(ReplicaId member) =>
+        replica.Shard != ShardId.Cluster && raft.Membership.IsLearner(member);
 
     /// <summary>
     /// Starts the snapshots that Raft requests, or stops all of them if the replica can no longer send.

@@ -48,7 +48,8 @@ internal sealed class GrowthReconciler(NodeCore node)
         foreach (Keyspace keyspace in _growing.Where(static candidate => candidate.ActiveSplit is null))
         {
             ShardId shard = keyspace.Shard;
-            if (node.Find(shard) is not { Role: Role.Leader, IsHalted: false, IsEntryPartlyApplied: false } firstReplica)
+            if (node.Find(shard)
+                is not { Role: Role.Leader, IsHalted: false, IsEntryPartlyApplied: false } firstReplica)
             {
                 continue;
             }

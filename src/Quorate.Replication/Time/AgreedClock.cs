@@ -100,8 +100,8 @@ public sealed class AgreedClock
     }
 
     /// <summary>Returns this member's answer to a poll.</summary>
-    internal ClockAnswer? AnswerTo(
-        long polledAt) => _ticks == 0 ? null : new(polledAt, _wall, IsConfirmed ? Now : null);
+    internal ClockAnswer? AnswerTo(long polledAt) =>
+        _ticks == 0 ? null : new(polledAt, _wall, IsConfirmed ? Now : null);
 
     /// <summary>Records a voter's answer.</summary>
     internal void OnAnswer(NodeId from, ClockAnswer answer)

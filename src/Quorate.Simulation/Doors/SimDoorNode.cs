@@ -220,8 +220,8 @@ internal class SimDoorNode(SimCluster cluster, SimNode node, Prng random) : Door
     }
 
     /// <inheritdoc/>
-    public void ReportCorruption(
-        ShardId shard, CorruptFileException damage) => Ask(core => core.ReportCorruption(shard, damage));
+    public void ReportCorruption(ShardId shard, CorruptFileException damage) =>
+        Ask(core => core.ReportCorruption(shard, damage));
 
     /// <inheritdoc/>
     public ShardStatus? StatusOf(ShardId shard) => node.Core?.StatusOf(shard);

@@ -58,8 +58,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
     {
         private readonly IChunkIndexMachine _index = machine;
 
-        public void WriteChunkReferences(
-            ReadOnlySpan<byte> command, ByteWriter chunks) => _index.WriteChunkReferences(command, chunks);
+        public void WriteChunkReferences(ReadOnlySpan<byte> command, ByteWriter chunks) =>
+            _index.WriteChunkReferences(command, chunks);
     }
 
     private sealed class Volume(ApplyInvariant watch, IVolumeMachine machine, ShardId shard, int node)
@@ -133,8 +133,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public IShardTransactions? Transactions => machine.Transactions;
 
-        public bool AreDependenciesMet(
-            ReadOnlySpan<byte> command, IStandbyShards others) => machine.AreDependenciesMet(command, others);
+        public bool AreDependenciesMet(ReadOnlySpan<byte> command, IStandbyShards others) =>
+            machine.AreDependenciesMet(command, others);
 
         public void TrimMemory() => machine.TrimMemory();
 
@@ -207,8 +207,8 @@ internal sealed class ApplyInvariant(SimCluster cluster)
 
         public bool TracksReachability => machine.TracksReachability;
 
-        public ReadOnlyMemory<byte> EncodeReachability(
-            IEnumerable<NodeId> reachable) => machine.EncodeReachability(reachable);
+        public ReadOnlyMemory<byte> EncodeReachability(IEnumerable<NodeId> reachable) =>
+            machine.EncodeReachability(reachable);
 
         public bool CountsOutages => machine.CountsOutages;
 

@@ -248,8 +248,8 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     public bool ChangesMembers(ReadOnlySpan<byte> command) => ClusterBooks.ChangesMembers(command);
 
     /// <inheritdoc/>
-    public bool AffectsMemberChanges(
-        ReadOnlySpan<byte> command) => KvCommand.KindOf(command) == KvCommand.Kind.ShardSplit;
+    public bool AffectsMemberChanges(ReadOnlySpan<byte> command) =>
+        KvCommand.KindOf(command) == KvCommand.Kind.ShardSplit;
 
     /// <inheritdoc/>
     public MemberVerdict? ValidateMemberChange(ReadOnlySpan<byte> command, ImmutableArray<MemberHealth> members, NodeId newMemberId, IStoreReader store)
@@ -281,8 +281,8 @@ public sealed class ClusterMachine(Catalog? catalog = null) : IStateMachine, ICl
     public bool IsClusterCommand(ReadOnlySpan<byte> command) => ClusterBooks.IsAbout(command);
 
     /// <inheritdoc/>
-    public void RejectClusterCommand(
-        ByteWriter reply) => KvReply.EncodeRefused(reply, revision: 0, KvRefusal.KeptElsewhere);
+    public void RejectClusterCommand(ByteWriter reply) =>
+        KvReply.EncodeRefused(reply, revision: 0, KvRefusal.KeptElsewhere);
 
     /// <inheritdoc/>
     public void FlushBufferedWrites(IStoreWriter store)

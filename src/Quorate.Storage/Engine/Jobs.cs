@@ -182,7 +182,8 @@ internal sealed class CompactJob : EngineJob
     // would later have to be compacted with all of those files.
     private bool IsAfterGap(ReadOnlySpan<byte> key, ImmutableArray<TableFile> grandparents)
     {
-        if (_grandparentIndex == grandparents.Length || key.SequenceCompareTo(grandparents[_grandparentIndex].Info.End) < 0)
+        if (_grandparentIndex == grandparents.Length
+            || key.SequenceCompareTo(grandparents[_grandparentIndex].Info.End) < 0)
         {
             return false;
         }

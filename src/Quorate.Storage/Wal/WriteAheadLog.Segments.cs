@@ -353,7 +353,8 @@ public sealed partial class WriteAheadLog
         }
 
         WalSegment oldest = _segments[_firstLiveIndex];
-        if (_isCopying || oldest == CurrentSegment || _segments.Count - 1 - _firstLiveIndex < _options.MaxSegmentsBehind)
+        if (_isCopying
+            || oldest == CurrentSegment || _segments.Count - 1 - _firstLiveIndex < _options.MaxSegmentsBehind)
         {
             return;
         }

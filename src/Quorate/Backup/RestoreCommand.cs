@@ -179,7 +179,8 @@ internal sealed class RestoreCommand
             throw new CliException(
                 ExitCode.Precondition,
                 "A backup key was given, but no master key, so the new data directory would be plaintext. Nothing was "
-                + $"restored. Pass {KeysFile.FlagPrefix}-file or {KeysFile.FlagPrefix}-command, or add --allow-unencrypted. This "
+                + $"restored. Pass {KeysFile.FlagPrefix}-file or {KeysFile.FlagPrefix}-command, or "
+                + "add --allow-unencrypted. This "
                 + "command does not read a member's settings file.");
         }
 
@@ -256,7 +257,8 @@ internal sealed class RestoreCommand
             : request.SkipHash && !sources.Any(MayBeFile)
                 ? "--skip-hash-check applies only to a snapshot file, and no source is one."
             : isMember && sources.Length == 1 && FirstGiven(parsed, _keys.Options) is { } key
-                ? $"{key.Name} decrypts backups, but the source is a data directory. Its key is {KeysFile.FlagPrefix}-file."
+                ? $"{key.Name} decrypts backups, but the source is a data directory. Its key is "
+                    + $"{KeysFile.FlagPrefix}-file."
             : null;
         if (problem is not null) { throw new CliException(ExitCode.Usage, $"{problem} Nothing was restored."); }
 

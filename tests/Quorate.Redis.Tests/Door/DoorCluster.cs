@@ -142,7 +142,7 @@ internal sealed class DoorCluster
 
         public void ReportCorruption(ShardId shard, CorruptFileException damage) => All.ReportCorruption(shard, damage);
 
-        public ValueTask<bool> TransferLeadershipAsync(
-            ShardId shard, NodeId to) => All.TransferLeadershipAsync(shard, to);
+        public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to) =>
+            All.TransferLeadershipAsync(shard, to);
     }
 }

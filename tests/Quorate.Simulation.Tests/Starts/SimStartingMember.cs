@@ -159,8 +159,8 @@ internal sealed class SimStartingMember(SimCluster cluster, SimNode node, Prng r
 
     public void ReportCorruption(ShardId shard, CorruptFileException damage) => _door.ReportCorruption(shard, damage);
 
-    public ValueTask<bool> TransferLeadershipAsync(
-        ShardId shard, NodeId to) => _door.TransferLeadershipAsync(shard, to);
+    public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to) =>
+        _door.TransferLeadershipAsync(shard, to);
 
     private async Task PollLevelsAsync()
     {

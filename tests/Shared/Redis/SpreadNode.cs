@@ -85,13 +85,13 @@ internal sealed class SpreadNode : INodeClient
 
     public void Reclaim(ShardId shard) => Of(shard).Reclaim(FakeNode.Shard);
 
-    public void ReportCorruption(
-        ShardId shard, CorruptFileException damage) => Of(shard).ReportCorruption(FakeNode.Shard, damage);
+    public void ReportCorruption(ShardId shard, CorruptFileException damage) =>
+        Of(shard).ReportCorruption(FakeNode.Shard, damage);
 
     public ShardStatus? StatusOf(ShardId shard) => Of(shard).StatusOf(FakeNode.Shard);
 
-    public ValueTask<bool> TransferLeadershipAsync(
-        ShardId shard, NodeId to) => Of(shard).TransferLeadershipAsync(FakeNode.Shard, to);
+    public ValueTask<bool> TransferLeadershipAsync(ShardId shard, NodeId to) =>
+        Of(shard).TransferLeadershipAsync(FakeNode.Shard, to);
 
     private FakeNode Of(ShardId shard) => _groups[shard.Value - First];
 }

@@ -58,8 +58,8 @@ internal sealed class DependencyGraph
     public bool IsTransaction(int node) => node < Transactions.Count;
 
     /// <summary>Returns the outgoing edges of a node.</summary>
-    public ReadOnlySpan<DependencyEdge> From(
-        int node) => _edgesBySource.AsSpan(_firstEdgeIndex[node].._firstEdgeIndex[node + 1]);
+    public ReadOnlySpan<DependencyEdge> From(int node) =>
+        _edgesBySource.AsSpan(_firstEdgeIndex[node].._firstEdgeIndex[node + 1]);
 
     public static DependencyGraph Build(IReadOnlyList<Transaction> committed, IEnumerable<AppendList> lists, bool withRealTime)
     {
@@ -145,7 +145,8 @@ internal sealed class DependencyGraph
         int completedCount = 0;
         foreach (Transaction transaction in Transactions.OrderBy(t => t.Source.Invoked))
         {
-            while (completedCount < byCompletion.Length && byCompletion[completedCount].Source.Returned < transaction.Source.Invoked)
+            while (completedCount < byCompletion.Length
+                && byCompletion[completedCount].Source.Returned < transaction.Source.Invoked)
             {
                 completedCount++;
             }

@@ -401,8 +401,8 @@ internal sealed unsafe class MemTable : RefCounted
     private ulong HashOf(byte* node) => BloomFilter.Hash(EngineFiles.FilterPrefix(_prefixLength!, Key(node)));
 
     // Follows the node's pointer to its oldest known version. Returns the node itself if it has no such pointer.
-    private static byte* OldestVersion(
-        byte* node) => ((Header*)node)->KeyLengthAndFlag < 0 ? (byte*)((nint*)node)[-1] : node;
+    private static byte* OldestVersion(byte* node) =>
+        ((Header*)node)->KeyLengthAndFlag < 0 ? (byte*)((nint*)node)[-1] : node;
 
     private static byte* Next(byte* node) => VolatileAccess.Read(&((Header*)node)->Next);
 

@@ -50,7 +50,8 @@ internal sealed class RangeDigestCache
             int index = _flushedWrites.IndexOf(lower);
             bool isSameRange = lower.SequenceEqual(_flushedWrites.LowerBounds[index])
                 && upper.SequenceEqual(_flushedWrites.UpperBoundOf(index));
-            if (!isSameRange || _digests.Length == 0 || sequence < _digestsSequence || _flushedWrites[index] > _digestsSequence)
+            if (!isSameRange
+                || _digests.Length == 0 || sequence < _digestsSequence || _flushedWrites[index] > _digestsSequence)
             {
                 return null;
             }

@@ -154,8 +154,8 @@ internal sealed class RecordCache
     // Returns the key's index in _lastRangeDeleteByPrefix. A key that is shorter than PrefixBytes cannot lie in a range
     // that is recorded there, so any index is safe for it.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int PrefixIndexOf(
-        ReadOnlySpan<byte> key) => key.Length < PrefixBytes ? 0 : key[0] ^ key[PrefixBytes - 1];
+    private static int PrefixIndexOf(ReadOnlySpan<byte> key) =>
+        key.Length < PrefixBytes ? 0 : key[0] ^ key[PrefixBytes - 1];
 
     // An upper bound on the sequence number of the key's last write.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

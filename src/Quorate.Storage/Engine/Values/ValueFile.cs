@@ -64,8 +64,8 @@ internal sealed class ValueFile : EngineFile
 
     // FindCached, Load and DecompressAndCache return a block that the caller must release. The uncompressed value
     // starts at offset ValueFormat.PrefixBytes in that block.
-    public Block? FindCached(
-        ValuePointer pointer) => pointer.IsLarge ? _cache!.Find(_cacheFileId, pointer.Offset) : null;
+    public Block? FindCached(ValuePointer pointer) =>
+        pointer.IsLarge ? _cache!.Find(_cacheFileId, pointer.Offset) : null;
 
     // Bulk values bypass the cache, because a consumer that reads an old part of a stream would evict everything else.
     public Block Load(ValuePointer pointer)
@@ -77,8 +77,8 @@ internal sealed class ValueFile : EngineFile
     }
 
     // Decompresses the verified bytes of a large value, and adds the result to the cache.
-    public Block DecompressAndCache(
-        ValuePointer pointer, ReadOnlySpan<byte> stored) => AddToCache(pointer, Decompress(pointer, stored));
+    public Block DecompressAndCache(ValuePointer pointer, ReadOnlySpan<byte> stored) =>
+        AddToCache(pointer, Decompress(pointer, stored));
 
     // Like DecompressAndCache, but does not add the value to the cache.
     public Block Decompress(ValuePointer pointer, ReadOnlySpan<byte> stored)
