@@ -424,9 +424,6 @@ public abstract class ReadRequest
     /// <summary>The shard.</summary>
     public required ShardId Shard { get; set; }
 
-    /// <summary>The node never calls this method for a read. See <see cref="ProposeRequest.AdmitsReply"/>.</summary>
-    public virtual bool AdmitsReply(int bytes) => true;
-
     /// <summary>Receives the outcome. Must return quickly, and must not throw.</summary>
     /// <param name="outcome">The read's outcome.</param>
     /// <param name="view">The view, which the receiver must dispose; null unless the outcome is Done.</param>

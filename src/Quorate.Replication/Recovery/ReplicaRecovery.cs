@@ -73,11 +73,21 @@ internal sealed class ReplicaRecovery(Replica replica, RaftCore raft)
         replica.MarkDirty();
         var context = new ByteWriter();
         HostRecords.WriteChangeContext(context, election.Voters);
-        replica.AddEpochTo(context);
+        AddEpochTo(context);
         ImmutableArray<ReplicaId> electorate = [.. election.Electorate.Select(static place => place.Replica)];
         ImmutableArray<ReplicaId> voters = [.. election.Voters.Select(static place => place.Replica)];
         if (!raft.ForceMembership(election.Term, electorate, voters, context.Detach())) { return false; }
         replica.Members.AddReplicaNodes(election.Electorate);
         return true;
+    }
+
+    // Makes a forced membership change begin an epoch. Such an entry has no timestamp or feature level, so its leader
+    // decides both. The cluster group and volumes (blob shards) need no epoch, because clients hold no ids from them.
+    private void AddEpochTo(ByteWriter forcedContext)
+    {
+        if (replica.Loop.Level < FeatureLevel.HistoryEpochs) { return; }
+        if (replica.Shard == ShardId.Cluster || replica.Volume is not null) { return; }
+        long now = Math.Max(replica.Loop.UnixMilliseconds, replica.LastStamp.UnixMilliseconds);
+        EntryPayload.WriteCommand(forcedContext, new QueuedCommand(0, 0, LogIndex.Zero, HostCommand.BeginEpoch(now)));
     }
 }

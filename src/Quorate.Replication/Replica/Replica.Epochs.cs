@@ -28,15 +28,4 @@ internal sealed partial class Replica
     private void ReadEpoch() => _isEpochDue = HistoryEpoch.ReadPending(_engine) is not null;
 
     private void RequestEntryIfEpochDue() => _clock.WantsEntry |= _isEpochDue && _raft.Role == Role.Leader;
-
-    /// <summary>
-    /// Makes a forced membership change begin an epoch. Such an entry has no timestamp or feature level, so its leader
-    /// decides both. The cluster group and volumes (blob shards) need no epoch, because clients hold no ids from them.
-    /// </summary>
-    public void AddEpochTo(ByteWriter forcedContext)
-    {
-        if (_loop.Level < FeatureLevel.HistoryEpochs || Shard == ShardId.Cluster || Volume is not null) { return; }
-        long now = Math.Max(_loop.UnixMilliseconds, _clock.LastStamp.UnixMilliseconds);
-        EntryPayload.WriteCommand(forcedContext, new QueuedCommand(0, 0, LogIndex.Zero, HostCommand.BeginEpoch(now)));
-    }
 }

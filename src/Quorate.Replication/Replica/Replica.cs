@@ -696,7 +696,7 @@ internal sealed partial class Replica
     private void ReportChanges()
     {
         _reports.ReportProgress();
-        ReportRecall();
+        _reports.ReportRecall();
         if (!_reports.ReportRole(out bool hasNewLeader)) { return; }
         if (_raft.Role == Role.Leader) { Members.NotifyChanged(); }
         if (!hasNewLeader) { return; }

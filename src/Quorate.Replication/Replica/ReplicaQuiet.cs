@@ -15,7 +15,7 @@ internal sealed class ReplicaQuiet(
     public bool IsQuiet { get; private set; }
 
     private bool HasPendingOutput =>
-        clock.WantsEntry || reports.HasUnreportedChanges || replica.HasRecallToReport
+        clock.WantsEntry || reports.HasUnreportedChanges || reports.HasRecallToReport
             || !raft.ReplicasNeedingSnapshot.IsEmpty;
 
     /// <summary>Ends the quiet state, so that all components get the next tick. It does not wake the replica.</summary>

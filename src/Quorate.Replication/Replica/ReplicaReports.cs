@@ -14,9 +14,13 @@ internal sealed class ReplicaReports(
     private (LogIndex Last, LogIndex Durable, LogIndex Commit) _reportedProgress;
     private long _leaderChanges;
     private StatusKey _statusKey;
+    private bool _hasReportedRecall;
 
     /// <summary>The most recently built status; null until a status has been built.</summary>
     public ShardStatus? LastStatus { get; private set; }
+
+    /// <summary>True if the recall has ended, and its result has yet to be logged. See Recall.md.</summary>
+    public bool HasRecallToReport => !_hasReportedRecall && raft.RecallResult is not null;
 
     /// <summary>True if the role or the log has changed since it was last reported.</summary>
     public bool HasUnreportedChanges => _reportedRole != (raft.Term, raft.Leader, raft.Role)
@@ -24,6 +28,19 @@ internal sealed class ReplicaReports(
 
     /// <summary>True if the files in use are damaged, and no peer could repair them.</summary>
     public bool IsUnrepairable { get; set; }
+
+    /// <summary>Logs the result of the recall, a check for lost votes and entries after a restart.</summary>
+    public void ReportRecall()
+    {
+        if (_hasReportedRecall || raft.RecallResult is not { } recalled) { return; }
+        _hasReportedRecall = true;
+        string detail = $"replica={replica.Id} term={recalled.Term} log={recalled.Last} others={recalled.Floor}";
+        string name = recalled.Missing == 0 ? "promises-recalled" : "promises-not-recalled";
+        loop.Report(replica.Shard, name, recalled.Missing == 0
+            ? detail
+            : $"{detail} missing={recalled.Missing} reason=\"some members could not confirm this member's votes and "
+                + "log; if its data directory is an outdated copy, acknowledged writes may be lost\"");
+    }
 
     private bool IsDamaged => replica.Damage is not null || IsUnrepairable;
 
