@@ -39,7 +39,7 @@ internal sealed class PeerLink
     private bool _hasReportedLoss;
     private bool _isClosing;
     private bool _isAborted;
-    private bool _isReaderWaiting;
+    private int _waitingReaders; // After a reconnect, the readers of both connections may wait.
     private long _waitingReceiveBytes; // Received bytes that no event loop has handled yet. Guarded by _receiveGate.
     private long _sentBytes;
     private long _sentFrames;
@@ -222,7 +222,7 @@ internal sealed class PeerLink
         {
             Invariant.Holds(bytes <= _waitingReceiveBytes, $"{bytes} of {_waitingReceiveBytes} bytes from {Peer}");
             _waitingReceiveBytes -= bytes;
-            if (_isReaderWaiting) { Monitor.PulseAll(_receiveGate); }
+            if (_waitingReaders > 0) { Monitor.PulseAll(_receiveGate); }
         }
     }
 
@@ -280,9 +280,9 @@ internal sealed class PeerLink
             // If no bytes are waiting, a frame of any size is admitted.
             while (!_isAborted && _waitingReceiveBytes > 0 && _waitingReceiveBytes + bytes > limit)
             {
-                _isReaderWaiting = true;
+                _waitingReaders++;
                 Monitor.Wait(_receiveGate);
-                _isReaderWaiting = false;
+                _waitingReaders--;
             }
 
             _waitingReceiveBytes += bytes;
