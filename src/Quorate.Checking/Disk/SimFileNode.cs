@@ -167,6 +167,7 @@ internal sealed class SimFileNode : Inode
         }
 
         _pending.Clear();
+        _flippedInCache.Clear();
         _durable = surviving;
         _current = [.. surviving];
         Length = _durableLength = length;

@@ -82,7 +82,7 @@ public static class FrameText
         InstallSnapshot snapshot => $"InstallSnapshot term {snapshot.Term} at {snapshot.Snapshot.Position}",
         TransferRequest transfer => $"TransferRequest term {transfer.Term} to {transfer.Transferee}",
         ReadIndexRequest read => $"ReadIndexRequest term {read.Term} context {read.Context:x}",
-        NonQuorumAck ack => $"HoldsUncounted term {ack.Term}: up to {ack.Index}",
+        NonQuorumAck ack => $"NonQuorumAck term {ack.Term}: up to {ack.Index}",
         Recall recall => $"Recall term {recall.Term} life {recall.RequestId:x}",
         RecallReply reply => $"RecallReply term {reply.Term} life {reply.RequestId:x} last {reply.Last}, members as of {reply.Applied}",
         ReadIndexReply read => $"ReadIndexReply term {read.Term} context {read.Context:x} at {read.Index}",
