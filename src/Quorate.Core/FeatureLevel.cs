@@ -4,8 +4,9 @@ namespace Quorate.Core;
 
 /// <summary>
 /// Versions the replicated behaviour, like etcd's cluster version. Each log entry records the level that all members
-/// supported when the entry was created, and every replica always applies the entry by the rules of that level. Members
-/// of two releases can therefore run in one cluster, and a new feature is enabled only when all members support it.
+/// supported when the entry was created. Every replica applies the entry by the rules of that level, unless a command
+/// itself shows that all members support a higher one. Members of two releases can therefore run in one cluster, and a
+/// new feature is enabled only when all members support it.
 /// </summary>
 public static partial class FeatureLevel
 {
@@ -139,7 +140,7 @@ public static partial class FeatureLevel
     public const int Kafka4 = 17;
 
     /// <summary>
-    /// Times that users see come from the clocks of a quorum, and absolute expiry times follow that wall-clock time.
+    /// User-visible timestamps are derived from a quorum's clocks, and absolute expiry times follow that time.
     /// </summary>
     public const int AgreedTime = 18;
 
@@ -194,7 +195,7 @@ public static partial class FeatureLevel
     public const int Labels = 20;
 
     /// <summary>
-    /// Cross-slot Redis commands commit their resulting writes, and can reserve keys or lock whole shards.
+    /// Cross-slot Redis commands are replicated as their effects, and can reserve keys or lock whole shards.
     /// </summary>
     public const int CrossSlotEffects = 21;
 

@@ -15,8 +15,8 @@ public sealed record FatalError(Exception Cause)
     public int ExitCode => Cause is DiskException { Fault: DiskFault.NotFound } ? IntegrityExitCode : ExitCodeOf(Cause);
 
     /// <summary>
-    /// Returns the exit code for an exception thrown by <see cref="NodeRuntime.Start"/> or on one of the node's
-    /// threads.
+    /// Returns the exit code for an exception thrown by <see cref="NodeRuntime.Start"/>: 12 for a corrupt file, and
+    /// otherwise 1.
     /// </summary>
     public static int ExitCodeOf(Exception cause)
     {

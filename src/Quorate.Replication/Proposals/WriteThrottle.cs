@@ -3,8 +3,8 @@ namespace Quorate.Replication;
 /// <summary>Limits the bytes that a leader proposes in each tick while flushes and compactions are behind.</summary>
 /// <remarks>
 /// Write pressure measures how far they are behind, on a scale from 0 to 1,000. Large commands cause most of the
-/// pressure, so they are throttled first. Small commands continue meanwhile: they neither wait for large commands nor
-/// are refused because of them.
+/// pressure, so they are throttled first. Small commands have their own budget, so they do not wait for large ones.
+/// At a pressure of 1,000, the leader refuses writes of both sizes.
 /// </remarks>
 internal sealed class WriteThrottle(Replica replica)
 {
@@ -21,8 +21,8 @@ internal sealed class WriteThrottle(Replica replica)
     public bool IsThrottled => Pressure >= ThrottlePressure;
 
     /// <summary>
-    /// The allowed bytes per second. As the pressure rises, this rate falls from the configured rate to an eighth of
-    /// that rate, which still suffices for lease renewals.
+    /// The bytes per second that small commands may use, and that large commands may use in addition. As the pressure
+    /// rises, this rate falls from the configured rate to an eighth of it, which still suffices for lease renewals.
     /// </summary>
     public long ThrottledRate => Math.Max(
         replica.Config.ThrottledBytesPerSecond / 8,

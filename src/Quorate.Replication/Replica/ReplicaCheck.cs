@@ -25,7 +25,7 @@ internal sealed class ReplicaCheck(ShardLoop loop, Replica replica, IStateMachin
     /// <summary>The results of the checks so far.</summary>
     public CheckCounts Counts { get; private set; }
 
-    /// <summary>True if no check is in progress.</summary>
+    /// <summary>True if this replica has no work for a check. Other replicas may still be hashing.</summary>
     public bool IsIdle => _hashTask is null && _pendingReport is null && !_isCheckProposed && !_wantsFirstCheck;
 
     /// <summary>
