@@ -22,6 +22,9 @@ public static partial class FeatureLevel
     /// <summary>A message that a transaction rejects counts as a dead letter in its new queues.</summary>
     public const int RejectedLetters = SixthRelease;
 
+    /// <summary>Receipts, FIFO groups, purges and dead letters of SQS follow Amazon's rules more closely.</summary>
+    public const int AmazonQueueRules = SixthRelease;
+
     /// <summary>A Kafka consumer of <c>/v1/messages</c> can choose its session timeout.</summary>
     public const int ChosenSessions = SixthRelease;
 

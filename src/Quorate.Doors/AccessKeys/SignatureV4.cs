@@ -29,6 +29,10 @@ internal sealed record SignatureV4(string KeyId, string Scope, string SignedHead
 
     private readonly string _stamp = Time.UtcDateTime.ToString(StampFormat, CultureInfo.InvariantCulture);
 
+    /// <summary>Returns the header or the URL parameter that has a request's key id and scope, or null.</summary>
+    public static string? CredentialOf(HttpRequest request) =>
+        request.Header("authorization") ?? request.Query("X-Amz-Credential");
+
     /// <summary>Parses the time of a request, in the basic format of ISO 8601 or as an HTTP date.</summary>
     public static DateTimeOffset? ParseTime(string? text) => DateTimeOffset.TryParseExact(
         text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)

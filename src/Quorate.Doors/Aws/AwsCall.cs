@@ -61,7 +61,7 @@ internal abstract class AwsCall(DoorScheduler scheduler, string id, MemoryClient
 
     /// <summary>The region that the signature names.</summary>
     public string Region =>
-        Header("authorization")?.Split('/', 4) is [_, _, { Length: > 0 and <= MaxRegionLength } region, _]
+        SignatureV4.CredentialOf(Head)?.Split('/', 4) is [_, _, { Length: > 0 and <= MaxRegionLength } region, _]
         && !region.Contains(':') ? region : "us-east-1";
 
     /// <inheritdoc cref="HttpRequest.Header"/>

@@ -19,6 +19,7 @@ internal abstract class CallAuthenticator(
     : KeyAuthenticator(door, keyspace, client)
 {
     private const string InvalidSignature = "InvalidSignatureException";
+    private const long MaxUrlSeconds = 7 * 24 * 60 * 60;
 
     /// <summary>Returns the refusal of a key or a user that does not exist.</summary>
     protected static Refusal UnknownKey(string user, string? keyId) =>
@@ -46,12 +47,12 @@ internal abstract class CallAuthenticator(
             return null;
         }
 
-        if (call.Header("authorization") is not { } header)
+        if (SignatureV4.CredentialOf(call.Head) is null)
         {
             return new("MissingAuthenticationTokenException", "Request is missing Authentication Token");
         }
 
-        if (SignatureOf(call.Head, header) is not { } signature)
+        if (SignatureOf(call.Head) is not { } signature)
         {
             return new(
                 "IncompleteSignatureException",
@@ -59,7 +60,14 @@ internal abstract class CallAuthenticator(
                 + "X-Amz-Target.");
         }
 
-        if ((signature.Time - call.Now).Duration() > SignatureV4.MaxSkew)
+        TimeSpan? lifetime = LifetimeOf(call.Head);
+        if (call.Now - signature.Time > lifetime)
+        {
+            return new(InvalidSignature, $"Signature expired: the URL was valid until {signature.Time + lifetime:s}Z");
+        }
+
+        if ((signature.Time - call.Now).Duration() > SignatureV4.MaxSkew
+            && (lifetime is null || signature.Time > call.Now))
         {
             string problem = signature.Time < call.Now ? "Signature expired" : "Signature not yet current";
             return new(InvalidSignature, $"{problem}: its time is more than 15 minutes from {call.Now:s}Z");
@@ -87,12 +95,24 @@ internal abstract class CallAuthenticator(
         return null;
     }
 
+    // Returns null unless a presigned URL names its lifetime.
+    private static TimeSpan? LifetimeOf(HttpRequest head) =>
+        head.Header("authorization") is null && HttpSyntax.Number(head.Query("X-Amz-Expires")) is { } seconds
+            ? TimeSpan.FromSeconds(Math.Min(seconds, MaxUrlSeconds))
+            : null;
+
     // Without X-Amz-Target in the signature, the body of a GetItem could be sent again as a DeleteItem.
-    private SignatureV4? SignatureOf(HttpRequest head, string header) =>
-        header.StartsWith(SignatureV4.Algorithm + " ", StringComparison.Ordinal)
-        && SignatureV4.ParseTime(head.Header("x-amz-date") ?? head.Header("date")) is { } time
-        && SignatureV4.OfHeader(header, time, ServiceOf(head)) is { } signature && signature.Covers("host")
-        && (signature.Covers("x-amz-target") || head.Header("x-amz-target") is null) ? signature : null;
+    private SignatureV4? SignatureOf(HttpRequest head)
+    {
+        SignatureV4? signature = head.Header("authorization") is not { } header
+                ? SignatureV4.OfQuery(head, ServiceOf(head))
+            : header.StartsWith(SignatureV4.Algorithm + " ", StringComparison.Ordinal)
+                && SignatureV4.ParseTime(head.Header("x-amz-date") ?? head.Header("date")) is { } time
+                ? SignatureV4.OfHeader(header, time, ServiceOf(head))
+            : null;
+        return signature?.Covers("host") == true
+            && (signature.Covers("x-amz-target") || head.Header("x-amz-target") is null) ? signature : null;
+    }
 
     /// <summary>Why a sender is not accepted.</summary>
     /// <param name="Code">The protocol's name of the error.</param>

@@ -52,9 +52,12 @@ internal static class ServiceChoice
             ? head.Method is "GET" or "POST" && head.Query("Action") is not null
             : head.Method == "POST" && head.Header("content-type").AsSpan()
                 .StartsWith("application/x-www-form-urlencoded", StringComparison.OrdinalIgnoreCase);
-        return hasAction && (head.Path == "/"
-            || (head.Path.Split('/') is [_, { Length: AccountLength } account, _] && account.All(char.IsAsciiDigit)));
+        return hasAction && (head.Path == "/" || IsQueuePath(head.Path));
     }
+
+    /// <summary>True for the path in the URL of a queue.</summary>
+    public static bool IsQueuePath(string path) =>
+        path.Split('/') is [_, { Length: AccountLength } account, _] && account.All(char.IsAsciiDigit);
 
     /// <summary>True if a web page calls a service that does not answer web pages.</summary>
     public static bool IsForbiddenToPage(HttpRequest head, AwsService service) =>

@@ -103,6 +103,18 @@ public sealed class ProtocolTests : IDisposable
     }
 
     [Fact]
+    public void The_limit_of_channels_is_on_their_count_and_not_on_their_numbers()
+    {
+        var client = WireClient.Open(_door);
+        for (int n = 0; n < 2046; n++) { client.Send(Method.ChannelOpen, channel: (ushort)(ushort.MaxValue - n)); }
+        client.Close(1).Send(Method.ChannelOpen, channel: 2).Flush();
+        Assert.Equal(2047, client.Read().Count(static one => one.Method == Method.ChannelOpenOk));
+        Assert.Equal(
+            "530 NOT_ALLOWED - number of channels opened (2047) has reached the negotiated channel_max (2047)",
+            client.Send(Method.ChannelOpen).Expect(Method.ConnectionClose)[0].Error);
+    }
+
+    [Fact]
     public void An_unknown_protocol_header_gets_ours()
     {
         var client = new WireClient(_door);

@@ -312,8 +312,10 @@ public sealed class DeliveryTests
     }
 
     [Fact]
-    public void A_receipt_outlasts_its_deadline_but_not_the_next_delivery()
+    public void In_release_5_a_receipt_outlasts_its_deadline_but_not_the_next_delivery()
     {
+        _queues.Level = FeatureLevel.FifthRelease;
+
         Entry Receive() => ReceiptOperations.Received(_queues.Run(batch => batch.Receive("q", 1, 300)))[0];
 
         _queues.Send("q", "1");

@@ -42,6 +42,7 @@ public sealed class GuardTests
         using var door = new TestDoor();
         door.Queues.Declare("dead");
         door.Queues.Declare("q");
+        door.Queues.Run(static to => to.ChangeQueue("q", SqsAttributes.Table(("RedrivePolicy", "1\ndead"))));
         door.Queues.Send("dead", "a", "b");
         var batch = new BatchWriter("/", KvCaller.Nobody);
         batch.Redrive("dead", "q", most: 1);

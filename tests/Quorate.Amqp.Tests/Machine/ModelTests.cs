@@ -136,6 +136,7 @@ public sealed class ModelTests
             case < 82: batch.Get(queue); break;
             case < 84: batch.LimitChannel(_random.Below(4)); break;
             case < 87: batch.Cancel(_consumers - _random.Below(6), Any(held)); break;
+            case 87: batch.ReceiveMessages(queue, 3, Any(0, 1)); break;
             case < 90: batch.Receive(queue, 3, Any(0, 40)); break;
             case < 92: batch.DeleteReceived(queue, receipt); break;
             case 92: batch.ChangeDeadline(queue, receipt, Any(0, 40)); break;

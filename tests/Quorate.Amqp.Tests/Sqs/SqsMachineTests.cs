@@ -139,8 +139,9 @@ public sealed class SqsMachineTests
     }
 
     [Fact]
-    public void A_late_delete_finds_a_message_that_waits_for_its_group()
+    public void In_release_5_a_late_delete_finds_a_message_that_waits_for_its_group()
     {
+        _queues.Level = FeatureLevel.FifthRelease;
         Create("q", Fifo);
         foreach (char body in "abcd") { Send("q", $"{body}", "g", $"{body}"); }
         List<Entry> first = Receive("q");
@@ -156,6 +157,94 @@ public sealed class SqsMachineTests
         Assert.Equal(Outcome.Nothing, Delete(first[3]));
 
         Outcome Delete(Entry entry) => _queues.Run(batch => batch.DeleteReceived("q", entry.Receipt)).Outcome;
+    }
+
+    [Theory]
+    [InlineData("", 1, null, Outcome.Done, 0, 0)]
+    [InlineData("", 2, null, Outcome.Done, 0, 0)]
+    [InlineData("", 1, 5000, Outcome.Done, 0, 1)]
+    [InlineData("", 1, 0, Outcome.Done, 1, 0)]
+    [InlineData("", 2, 0, Outcome.Done, 1, 0)]
+    [InlineData("true", 1, null, Outcome.Rejected, 1, 0)]
+    [InlineData("true", 2, null, Outcome.Rejected, 0, 1)]
+    [InlineData("true", 1, 5000, Outcome.Rejected, 1, 0)]
+    public void A_receipt_outlasts_its_timeout_except_in_a_FIFO_queue(
+        string fifo, int receives, int? timeout, Outcome outcome, int ready, int taken)
+    {
+        Create("q", (SqsAttributes.FifoQueue, fifo));
+        Send("q", "a", "g", fifo);
+        Receipt first = Receive("q")[0].Receipt;
+        _queues.Pass(30_000);
+        if (receives == 2) { Receive("q"); }
+        _queues.Reopen();
+        OpResult result = _queues.Run(batch =>
+        {
+            if (timeout is { } milliseconds) { batch.ChangeDeadline("q", first, milliseconds); }
+            else { batch.DeleteReceived("q", first); }
+        });
+        Assert.Equal((outcome, ready, taken), (result.Outcome, _queues.Counts("q").Ready, _queues.Counts("q").Taken));
+
+        _queues.Pass(30_000);
+        Assert.DoesNotContain(_queues.Store.Records, static row => row.Key[0] == (byte)RowKind.LateReceipt);
+        Assert.Equal(ready + taken, Receive("q").Count(one => one.Deliveries == receives + 1));
+    }
+
+    [Theory]
+    [InlineData("a", "x a")]
+    [InlineData("b", "x")]
+    [InlineData("ac", "x a")]
+    [InlineData("ba", "x a b")]
+    [InlineData("abc", "x a b c d")]
+    public void The_front_of_a_group_returns_after_the_groups_that_have_waited(string released, string expected)
+    {
+        Create("q", Fifo);
+        foreach (char body in "abc") { Send("q", $"{body}", "g", $"{body}"); }
+        Send("q", "x", "other", "x");
+        List<Entry> first = ReceiptOperations.Received(_queues.Run(static to => to.ReceiveMessages("q", 3, null)));
+        Send("q", "d", "g", "d");
+        foreach (char body in released) { _queues.Run(to => to.ChangeDeadline("q", first[body - 'a'].Receipt, 0)); }
+        _queues.Reopen();
+        Assert.Equal(expected, _queues.Bodies(Receive("q")));
+        Assert.Contains(
+            _queues.Store.Records, static row => DumpedRows.LevelOf(row.Key, row.Value) > FeatureLevel.FifthRelease);
+
+        _queues.Pass(30_000);
+        Assert.Equal("a b c d x", _queues.Bodies(Receive("q")));
+    }
+
+    [Theory]
+    [InlineData(FeatureLevel.FifthRelease, FeatureLevel.FifthRelease, "")]
+    [InlineData(FeatureLevel.AmazonQueueRules, FeatureLevel.AmazonQueueRules, "second")]
+    [InlineData(FeatureLevel.FifthRelease, FeatureLevel.AmazonQueueRules, "second")]
+    public void A_purge_forgets_the_deduplication_ids(int before, int after, string expected)
+    {
+        _queues.Level = before;
+        Create("q", Fifo);
+        Send("q", "first", "g", "id");
+        _queues.Pass(200_000);
+        _queues.Run(static batch => batch.Purge("q", includesHidden: true));
+        SqsSent kept = Sent(Send("q", "kept", "h", "other id"));
+        Receipt receipt = Receive("q")[0].Receipt;
+        _queues.Run(batch => batch.DeleteReceived("q", receipt));
+        _queues.Level = after;
+        Assert.Equal(kept, Sent(Send("q", "duplicate", "h", "other id")));
+        SqsSent second = Sent(Send("q", "second", "g", "id"));
+        Assert.Equal(expected, _queues.Ready("q"));
+
+        // The end of the first id's five minutes does not end the second's.
+        _queues.Pass(200_000);
+        Assert.Equal(expected.Length > 0, second == Sent(Send("q", "third", "g", "id")));
+    }
+
+    [Fact]
+    public void A_queue_that_is_its_own_dead_letter_queue_keeps_its_messages()
+    {
+        Create("q");
+        Assert.Equal("", Change("q", (SqsAttributes.RedrivePolicy, "1\nq")).Text);
+        Send("q", "a");
+        Receive("q");
+        _queues.Pass(30_000);
+        Assert.Equal(2, Assert.Single(Receive("q")).Deliveries);
     }
 
     [Fact]

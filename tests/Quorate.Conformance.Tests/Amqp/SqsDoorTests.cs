@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Amazon.SQS;
 using Amazon.SQS.Model;
 using RabbitMQ.Client;
@@ -43,6 +45,30 @@ public sealed class SqsDoorTests(SqsCluster queues) : IClassFixture<SqsCluster>
     {
         using AmazonSQSClient client = Connect(queues.Ports[0], secret: "wrong");
         Assert.Equal("SignatureDoesNotMatch", await CodeAsync(() => client.CreateQueueAsync("forged", Stop)));
+    }
+
+    [Theory]
+    [InlineData(1800, 3600, "", "<ListQueuesResponse")]
+    [InlineData(120, 60, "", "Signature expired")]
+    [InlineData(-1800, 3600, "", "Signature not yet current")]
+    [InlineData(0, 3600, "&QueueNamePrefix=added", "SignatureDoesNotMatch")]
+    public async Task A_presigned_URL_works_unchanged_until_it_expires(int age, int life, string added, string expected)
+    {
+        string time = $"{DateTimeOffset.UtcNow.AddSeconds(-age):yyyyMMdd'T'HHmmss'Z'}";
+        (string host, string scope) = ($"127.0.0.1:{queues.Ports[0]}", $"{time[..8]}/us-east-1/sqs/aws4_request");
+        string query = "Action=ListQueues&X-Amz-Algorithm=AWS4-HMAC-SHA256"
+            + $"&X-Amz-Credential={Uri.EscapeDataString($"{SignedCluster.KeyId}/{scope}")}&X-Amz-Date={time}"
+            + $"&X-Amz-Expires={life}&X-Amz-SignedHeaders=host";
+        string request = Hash($"GET\n/\n{query}\nhost:{host}\n\nhost\n{Hash("")}");
+        byte[] signature = scope.Split('/').Append($"AWS4-HMAC-SHA256\n{time}\n{scope}\n{request}").Aggregate(
+            Encoding.UTF8.GetBytes($"AWS4{SignedCluster.Secret}"),
+            static (key, text) => HMACSHA256.HashData(key, Encoding.UTF8.GetBytes(text)));
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        using HttpResponseMessage response = await http.GetAsync(
+            new Uri($"http://{host}/?{query}&X-Amz-Signature={Convert.ToHexStringLower(signature)}{added}"), Stop);
+        Assert.Contains(expected, await response.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+
+        static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
     }
 
     [Fact]

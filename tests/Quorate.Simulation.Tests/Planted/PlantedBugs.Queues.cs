@@ -93,10 +93,8 @@ internal static partial class PlantedBugs
             """RunAs(state, "/", default, kind, isAlarmed, from, new()); reply.U8((byte)BatchStatus.Gone);"""),
         new("queues-an-ack-reaches-a-new-queue-of-the-same-name", 0, "QueueOperations.Declare", "Id = state.NextId()",
             "Id = (1L << 32) + Crc32C.Compute(System.Text.Encoding.UTF8.GetBytes(name))"),
-        new("queues-an-old-receipt-deletes-a-later-delivery", 0, "ReceiptOperations.Taken",
-            "QueueQueries.Taken(state.Store, receipt)",
-            "QueueQueries.Deliveries(state.Store, queue.Id, 0, 0).Cast<Entry?>()"
-            + ".FirstOrDefault(one => one?.Order == receipt.Order)"),
+        new("queues-an-old-receipt-misses-a-later-delivery", 0, "LateReceipts.FindAnywhere",
+            "receipt.Delivery <= found.Delivery", "receipt.Delivery == found.Delivery"),
         new("queues-a-transaction-commits-with-a-stale-receipt", 0, "QueuePartRunner.Run",
             "Delivered(ack.Receipt) is null", "ack.Receipt == default"),
         new("queues-the-first-queue-frees-a-shared-body", 0, "Bodies.Release", "others > 0", "others < 0"),

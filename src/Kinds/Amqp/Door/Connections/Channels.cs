@@ -149,11 +149,14 @@ internal sealed class Channels(Session session)
     {
         if (method == Method.ChannelOpen && closing is null or { IsClosedByClient: true })
         {
-            if (number > session.Client.MaxChannel)
+            // As in RabbitMQ, the limit is on the count. A channel that the client has closed no longer counts.
+            int max = session.Client.MaxChannel;
+            if (closing is null && _byNumber.Count >= max
+                && _byNumber.Values.Count(static one => !one.IsClosedByClient) >= max)
             {
                 throw new ProtocolException(
                     ErrorCode.NotAllowed,
-                    $"channel {number} is higher than the negotiated channel_max ({session.Client.MaxChannel})");
+                    $"number of channels opened ({max}) has reached the negotiated channel_max ({max})");
             }
 
             var channel = new Channel(

@@ -29,6 +29,10 @@ internal sealed class SqsSeed(QueueSeed seed)
         {
             attributes[SqsAttributes.FifoQueue] ??= "true";
         }
+        else if (attributes[SqsAttributes.FifoQueue] is { } flag && Stored(SqsAttributes.FifoQueue, $"{flag}") == "")
+        {
+            attributes.Remove(SqsAttributes.FifoQueue); // CreateQueue refuses it for a standard queue.
+        }
 
         (SeedNode? target, SeedNode? count) = (entry["deadLetterQueue"], entry["maxReceiveCount"]);
         if (target is null && count is null) { return attributes; }

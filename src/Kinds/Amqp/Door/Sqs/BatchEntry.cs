@@ -53,7 +53,7 @@ internal sealed class BatchEntry(string id, Parameters input)
         void List(string name, string xmlName, IEnumerable<BatchEntry> items, Action<BatchEntry> write)
         {
             if (output.IsSns) { output.Wrapped(name, "member", items, write); }
-            else { output.List(name, xmlName, items, write); }
+            else if (items.Any()) { output.List(name, xmlName, items, write); }
         }
     }
 
@@ -76,20 +76,29 @@ internal sealed class BatchEntry(string id, Parameters input)
             call.Output.IsSns ? call.Input.Members("PublishBatchRequestEntries") : call.Input.Items("Entries", type);
         List<BatchEntry> entries = items.ConvertAll(static entry => new BatchEntry(entry.Text("Id") ?? "", entry));
         var ids = new HashSet<string>(StringComparer.Ordinal);
+        bool isSns = call.Output.IsSns;
         AwsException? error = entries.Count switch
         {
-            0 => new("EmptyBatchRequest", $"There should be at least one {type} in the request."),
-            > SqsMessageOperations.MaxBatch => new(
+            0 => Error(
+                "EmptyBatchRequest", $"There should be at least one {type} in the request.",
+                "The batch request doesn't contain any entries."),
+            > SqsMessageOperations.MaxBatch => Error(
                 "TooManyEntriesInBatchRequest",
-                $"Maximum number of entries per request are 10. You have sent {entries.Count}."),
-            _ when entries.Exists(static entry => !SqsText.IsWord(entry.Id)) => new(
+                $"Maximum number of entries per request are 10. You have sent {entries.Count}.",
+                "The batch request contains more entries than permissible."),
+            _ when entries.Find(static entry => !SqsText.IsWord(entry.Id)) is { Id: var id } => Error(
                 "InvalidBatchEntryId",
                 "A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at "
-                + "most 80 letters long."),
-            _ when entries.Find(entry => !ids.Add(entry.Id)) is { } repeated =>
-                new("BatchEntryIdsNotDistinct", $"Id {repeated.Id} repeated."),
+                + "most 80 letters long.",
+                "The Id of a batch entry in the batch request "
+                + $"{(id.Length > 80 ? "is too long" : "contains an impermissible character")}: {SqsErrors.Quote(id)}"),
+            _ when entries.Find(entry => !ids.Add(entry.Id)) is { } repeated => Error(
+                "BatchEntryIdsNotDistinct", $"Id {repeated.Id} repeated.",
+                "Two or more batch entries in the request have the same Id."),
             _ => null,
         };
         return error is null ? entries : throw error;
+
+        AwsException Error(string code, string inSqs, string inSns) => new(code, isSns ? inSns : inSqs);
     }
 }

@@ -17,14 +17,21 @@ internal sealed record MessageField(string Name, string Type, byte[] Value)
     /// <summary>The maximum number of attributes in a send.</summary>
     public const int MaxCount = 10;
 
-    private const int MaxNameLength = 256;
+    /// <summary>The longest name.</summary>
+    public const int MaxNameBytes = 256;
+
     private const int MaxTypeLength = 256;
 
     /// <summary>True if the value is not text.</summary>
     public bool IsBinary => IsOf(Type, "Binary");
 
+    /// <summary>True if its type is one of the three. A label after a period cannot be empty.</summary>
+    public bool HasValidType => (IsBinary || IsOf(Type, "String") || IsOf(Type, "Number"))
+        && Type.Split('.', 2) is not [_, ""] && Type.Length <= MaxTypeLength
+        && SqsText.IsText(Encoding.UTF8.GetBytes(Type));
+
     /// <summary>What it adds to the size of its message.</summary>
-    public int Size => Name.Length + Encoding.UTF8.GetByteCount(Type) + Value.Length;
+    public int Size => Encoding.UTF8.GetByteCount(Name) + Encoding.UTF8.GetByteCount(Type) + Value.Length;
 
     /// <summary>Reads and validates the attributes of a message.</summary>
     public static List<MessageField> Read(Parameters message)
@@ -59,9 +66,9 @@ internal sealed record MessageField(string Name, string Type, byte[] Value)
 
     /// <summary>Returns why an attribute cannot have this name, or null.</summary>
     public static string? NameProblem(string name) =>
-        !SqsText.HasNameCharacters(name)
-            ? "Attribute name can contain A-Z, a-z, 0-9, underscore (_), hyphen (-), and period (.) characters."
-        : name.Length is 0 or > MaxNameLength ? $"It must have 1 to {MaxNameLength} characters."
+        SqsText.ForbiddenInName(name) is not null
+            ? "It can contain letters, digits, underscores, hyphens and periods."
+        : Encoding.UTF8.GetByteCount(name) is 0 or > MaxNameBytes ? $"It must have 1 to {MaxNameBytes} bytes."
         : name[0] == '.' || name[^1] == '.' || name.Contains("..", StringComparison.Ordinal)
             ? "It can neither begin nor end with a period, nor have two periods in a row."
         : name.StartsWith("AWS.", StringComparison.OrdinalIgnoreCase)
@@ -99,16 +106,17 @@ internal sealed record MessageField(string Name, string Type, byte[] Value)
     /// <summary>Returns why its name, type or value is invalid, or null.</summary>
     public string? Problem() =>
         NameProblem(Name) is { } name ? $"The message attribute name '{SqsErrors.Quote(Name)}' is invalid. {name}"
-        : ValueProblem() is { } value ? $"The message attribute '{Name}' {value}"
-        : null;
+        : ValueProblem() is not { } value ? null
+        : Value.Length == 0 && HasValidType
+            ? $"Message (user) attribute '{Name}' must contain a non-empty value of type '{Type}'."
+        : $"The message attribute '{Name}' {value}";
 
     /// <summary>Returns why SQS cannot carry this type and value, or null.</summary>
     public string? ValueProblem() =>
-        !(IsBinary || IsOf(Type, "String") || IsOf(Type, "Number"))
-        || Type.Length > MaxTypeLength || !SqsText.IsText(Encoding.UTF8.GetBytes(Type))
+        !HasValidType
             ? "has an invalid message attribute type, the set of supported type prefixes is Binary, Number, and String."
         : Value.Length == 0
-            ? $"must contain a non-empty message attribute value for message attribute type '{Type}'."
+            ? $"must contain non-empty message attribute value for message attribute type '{Type}'."
         : !IsBinary && !SqsText.IsText(Value) ? "contains an invalid binary character."
         : IsOf(Type, "Number") && !IsNumber(Value) ? "could not be cast to a number."
         : null;

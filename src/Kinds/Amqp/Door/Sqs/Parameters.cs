@@ -32,11 +32,11 @@ internal abstract class Parameters
     public List<string> Texts(string name) => Items(name).ConvertAll(static item => item.Value);
 
     /// <summary>Returns an integer within a range, or null.</summary>
-    public int? Number(string name, int min, int max) =>
+    public int? Number(string name, int min, int max, string? rule = null) =>
         Text(name) is not { } text ? null
         : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int number)
             && number >= min && number <= max ? number
-        : throw SqsErrors.Invalid(name, text, $"Must be between {min} and {max}, if provided.");
+        : throw SqsErrors.Invalid(name, text, $"Must be {rule ?? $"between {min} and {max}"}, if provided.");
 }
 
 /// <summary>A value of the JSON dialect.</summary>

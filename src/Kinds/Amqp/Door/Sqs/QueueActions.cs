@@ -19,6 +19,7 @@ internal static class QueueActions
     {
         string name = call.Input.Text("QueueName") ?? throw SqsErrors.Missing("QueueName");
         FieldTable attributes = QueueAttributes.Read(call);
+        if (attributes[SqsAttributes.FifoQueue]?.Text != "true") { QueueAttributes.CheckStandard(attributes); }
         CheckName(name, attributes);
         List<(string, string?)> tags = [.. TagsOf(call.Input, "tags")];
         call.About(name);

@@ -53,7 +53,26 @@ internal static class QueueAttributes
     {
         FieldTable attributes = Read(call);
         if (attributes.IsEmpty) { throw SqsErrors.Missing("Attributes"); }
+        if (!SnsTopic.IsFifoName(call.QueueName())) { CheckStandard(attributes); }
         await call.DefineAsync(batch => batch.ChangeQueue(call.QueueName(), attributes)).ConfigureAwait(false);
+    }
+
+    /// <summary>Throws if a standard queue cannot have one of these attributes, whatever its value.</summary>
+    public static void CheckStandard(FieldTable attributes)
+    {
+        foreach ((string name, _) in attributes.Fields())
+        {
+            if (name is SqsAttributes.FifoQueue or "ContentBasedDeduplication")
+            {
+                throw SqsErrors.UnknownAttribute(name);
+            }
+
+            if (name is "DeduplicationScope" or "FifoThroughputLimit")
+            {
+                throw new AwsException(
+                    "InvalidAttributeName", $"You can specify the {name} only when FifoQueue is set to true.");
+            }
+        }
     }
 
     /// <summary>Validates the attributes of a request, and returns them in the form in which they are stored.</summary>

@@ -41,18 +41,22 @@ internal static class ReceiptActions
             if (changes.Count == 0) { batch.CheckQueue(queue); }
         }).ConfigureAwait(false);
         if (SqsCall.ErrorOf(results[0]) is { } error) { throw error; }
-        if (!results.Exists(static result => result.Outcome == Outcome.Nothing)) { return; }
+        if (!results.Exists(static result => result.Outcome != Outcome.Done)) { return; }
 
-        // An old receipt deletes nothing and succeeds, but one of another queue is the client's mistake.
+        // Deleting a message that is gone succeeds, but a receipt of another queue is the client's mistake.
         using IReadView view = await call.ViewAsync(ReadLevel.Local).ConfigureAwait(false);
         long? id = QueueQueries.Queue(view, SqsCall.Host, queue)?.Id;
         foreach (((BatchEntry entry, Change change), OpResult result) in changes.Zip(results))
         {
-            entry.Error = result.Outcome != Outcome.Nothing ? null
+            entry.Error = result.Outcome == Outcome.Done ? null
+                : result.Outcome == Outcome.Rejected ? Unusable(change, "The receipt handle has expired.")
                 : change.Receipt.Owner != id ? Invalid(entry)
                 : change.Seconds is null ? null
-                : new("MessageNotInflight", "The message is not in flight with this receipt handle.");
+                : Unusable(change, "Message does not exist or is not available for visibility timeout change.");
         }
+
+        static AwsException Unusable(Change change, string reason) =>
+            SqsErrors.Invalid("ReceiptHandle", $"{change.Receipt}", reason);
     }
 
     private static Receipt ReceiptOf(BatchEntry entry) =>

@@ -1,5 +1,6 @@
 using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Doors.Aws;
 using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Sqs;
@@ -15,18 +16,37 @@ internal static class ReceiveAction
         var request = new Request(
             call.QueueName(), input.Number("MaxNumberOfMessages", 1, SqsMessageOperations.MaxBatch) ?? 1,
             input.Number("VisibilityTimeout", 0, QueueAttributes.MaxVisibility),
-            input.Number("WaitTimeSeconds", 0, QueueAttributes.MaxWait),
+            input.Number("WaitTimeSeconds", 0, QueueAttributes.MaxWait, ">= 0 and <= 20"),
             SendActions.Token(input, "ReceiveRequestAttemptId") ?? "", input.Texts("MessageAttributeNames"),
             [.. input.Texts("AttributeNames"), .. input.Texts("MessageSystemAttributeNames")]);
         List<Entry> taken = await PollAsync(call, request).ConfigureAwait(false);
         if (taken.Count == 0) { return; }
+        List<Entry> dying = await AnswerAsync(call, request, taken).ConfigureAwait(false);
+        if (dying.Count == 0) { return; }
+        try
+        {
+            await call.RunAllAsync(batch => dying.ForEach(one => batch.ChangeDeadline(request.Queue, one.Receipt, 0)))
+                .ConfigureAwait(false);
+        }
+        catch (AwsException)
+        {
+            // Their timers move them a moment later.
+        }
+    }
 
+    // Returns the messages with a timeout of 0 whose move to the dead-letter queue has waited for this read.
+    private static async ValueTask<List<Entry>> AnswerAsync(SqsCall call, Request request, List<Entry> taken)
+    {
         // A message that was purged meanwhile, or deleted by another client, is left out.
         using IReadView view = await call.ViewAsync(ReadLevel.Local).ConfigureAwait(false);
         long bytes = taken.Sum(entry => SizeOf(view, entry));
         taken.RemoveAll(entry => SizeOf(view, entry) == 0);
         await call.ReserveAsync(Copies * bytes).ConfigureAwait(false);
         if (taken.Count > 0) { call.Output.List("Messages", "Message", taken, one => Write(call, request, view, one)); }
+        int? seconds = request.Visibility ?? (QueueQueries.Queue(view, SqsCall.Host, request.Queue) is { } queue
+            ? new SqsAttributes(queue).Number("VisibilityTimeout")
+            : null);
+        return seconds == 0 ? taken.FindAll(one => QueueQueries.Taken(view, one.Receipt) is not null) : [];
     }
 
     private static async ValueTask<List<Entry>> PollAsync(SqsCall call, Request request)
@@ -102,18 +122,20 @@ internal static class ReceiveAction
         var message = SqsMessage.Of(entry, stored, request.Queue);
         bool isText = SqsText.IsText(stored.Body);
         ReadOnlySpan<byte> body = isText ? stored.Body : SqsMessage.Wrap(stored.Body);
+        if (isText && message.Subscription is { } arn) { body = EnvelopeLinks.Add(body, call.Origin, arn); }
         List<MessageField> fields = message.Fields.FindAll(field => request.Fields.Exists(one => Selects(one, field)));
         if (!isText) { fields = [.. fields.Prepend(SqsMessage.Marker).DistinctBy(static field => field.Name)]; }
         bool isFifo = request.Queue.EndsWith(QueueActions.FifoSuffix, StringComparison.Ordinal);
+        bool isOfFifoTopic = message is { IsOfTopic: true, Deduplication.Length: > 0 };
         string source = message.Source ?? request.Queue;
         KeyValuePair<string, string>[] system =
         [
             new("SenderId", message.Sender.Length > 0 ? message.Sender : SqsCall.Account),
             new("SentTimestamp", $"{entry.Time}"),
-            new("ApproximateReceiveCount", $"{entry.Deliveries}"),
+            new("ApproximateReceiveCount", $"{DeathHeaders.ReceiveCount(stored, entry)}"),
             new("ApproximateFirstReceiveTimestamp", $"{entry.FirstReceived}"),
             new("SequenceNumber", isFifo ? SqsIds.SequenceNumber(entry.Message) : ""),
-            new("MessageGroupId", message.Group ?? (isFifo ? "amqp" : "")),
+            new("MessageGroupId", isFifo ? message.Group ?? "amqp" : isOfFifoTopic ? "" : message.Group ?? ""),
             new("MessageDeduplicationId", isFifo ? message.Deduplication : ""),
             new("AWSTraceHeader", message.Trace),
             new("DeadLetterQueueSourceArn", source == request.Queue ? "" : call.ArnOf(source)),

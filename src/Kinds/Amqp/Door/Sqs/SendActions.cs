@@ -30,8 +30,15 @@ internal static class SendActions
                 $"Batch requests cannot be longer than 1048576 bytes. You have sent {size} bytes.");
         }
 
-        OpResult result =
-            await call.RunAsync(batch => batch.Send(queue, sends.Select(static one => one.Send))).ConfigureAwait(false);
+        OpResult result = (await call.RunAllAsync(batch => batch.Send(queue, sends.Select(static one => one.Send)))
+            .ConfigureAwait(false))[0];
+        if (SqsCall.ErrorOf(result) is { } error)
+        {
+            throw error.Code == "MissingParameter" && entries is not [{ Id: "" }]
+                ? SqsErrors.Invalid(error.Message)
+                : error;
+        }
+
         foreach (((BatchEntry entry, _), SqsSent sent) in sends.Zip(SqsMessageOperations.Sent(result)))
         {
             entry.Error = sent.Outcome switch

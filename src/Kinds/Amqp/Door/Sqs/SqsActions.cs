@@ -49,5 +49,5 @@ internal static class SqsActions
     public static SqsAction Find(string name) => ByName.GetValueOrDefault(name) ?? throw (
         name is "AddPermission" or "RemovePermission"
             ? new AwsException("UnsupportedOperation", "Queue policies grant no access here. Use roles instead.")
-            : new("UnknownOperationException", $"The action {SqsErrors.Quote(name)} is not valid for this endpoint."));
+            : SqsErrors.UnknownAction(name));
 }

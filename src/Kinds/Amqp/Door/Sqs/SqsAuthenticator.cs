@@ -1,5 +1,6 @@
 using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Doors.AccessKeys;
 using Quorate.Doors.Aws;
 using Quorate.Doors.Http1;
 using Quorate.Replication;
@@ -18,7 +19,7 @@ internal sealed class SqsAuthenticator(QueueHttpSession session) : CallAuthentic
 
     /// <summary>True if the scope of a request's signature names SNS, which has the same access keys.</summary>
     public static bool IsSignedForSns(HttpRequest head) =>
-        head.Header("authorization")?.Contains("/sns/aws4_request", StringComparison.Ordinal) == true;
+        SignatureV4.CredentialOf(head)?.Contains("/sns/aws4_request", StringComparison.Ordinal) == true;
 
     /// <summary>Sets the caller. Without the body, it checks everything but the value of the signature.</summary>
     /// <exception cref="AwsException">The credentials are missing, malformed, expired or wrong.</exception>

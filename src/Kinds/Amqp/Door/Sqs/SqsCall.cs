@@ -29,6 +29,9 @@ internal sealed class SqsCall(QueueHttpSession session, string id, SqsOutput out
     /// <summary>The connection.</summary>
     public QueueHttpSession Session => session;
 
+    /// <summary>The scheme and the host at which the client has reached the server.</summary>
+    public string Origin => origin;
+
     /// <summary>Checks the request's access key.</summary>
     public required SqsAuthenticator Authenticator { get; init; }
 
@@ -47,11 +50,13 @@ internal sealed class SqsCall(QueueHttpSession session, string id, SqsOutput out
     /// <summary>Returns the bits of a new id.</summary>
     public static UInt128 NewId(DoorScheduler scheduler) => new(scheduler.NextRandom(), scheduler.NextRandom());
 
-    /// <summary>Returns the name in the ARN of a queue.</summary>
+    /// <summary>Returns the name in the ARN of a queue, or null.</summary>
+    public static string? QueueIn(string arn) =>
+        arn.Split(':', 6) is ["arn", _, "sqs", _, _, var name] && IsName(name) ? name : null;
+
+    /// <summary>Returns the name in a parameter that must be the ARN of a queue.</summary>
     public static string NameInArn(string parameter, string arn) =>
-        arn.Split(':', 6) is ["arn", _, "sqs", _, _, var name] && IsName(name)
-            ? name
-            : throw SqsErrors.Invalid(parameter, arn, "It is not the ARN of a queue.");
+        QueueIn(arn) ?? throw SqsErrors.Invalid(parameter, arn, "It is not the ARN of a queue.");
 
     /// <summary>Returns the error for a failed operation, or null.</summary>
     public static AwsException? ErrorOf(OpResult result) => result switch

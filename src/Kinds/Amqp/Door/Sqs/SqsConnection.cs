@@ -1,5 +1,6 @@
 using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Doors.AccessKeys;
 using Quorate.Doors.Audit;
 using Quorate.Doors.Aws;
 using Quorate.Doors.Http1;
@@ -101,6 +102,13 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
         _ => null,
     };
 
+    // A web page can send a GET request without an Origin header. Without authentication, any signature in its URL
+    // would pass. The page cannot add an Authorization header, nor hide the browser's own headers.
+    private static bool IsSignedGet(HttpRequest head) => head.Method == "GET" && (
+        head.Header("authorization") is not null
+        || (SignatureV4.CredentialOf(head) is not null && head.Header("sec-fetch-site") is null
+            && !head.Header("user-agent").AsSpan().StartsWith("Mozilla/")));
+
     // If these requests waited behind a flood of sends, their messages would become visible again.
     private bool IsAboutReceipts(SqsCall call) => !session.IsOfConsole && session.Keyspace.Throttle.IsLimited
         && (call.Action?.Name ?? FormParameters.Parse(call.Head, call.Body.Span).Text("Action"))
@@ -108,10 +116,11 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
 
     private async ValueTask RunAsync(SqsCall call, HttpBody body)
     {
-        // A web page can send a GET request without an Origin header, but not with a signature.
-        if (call.Head.Method != "POST" && (call.Head.Method != "GET" || call.Header("authorization") is null))
+        if (call.Head.Method != "POST" && !IsSignedGet(call.Head))
         {
-            throw new AwsException("UnknownOperationException", "Send the actions of SQS with POST.");
+            throw new AwsException(
+                "UnknownOperationException",
+                "Send the actions of SQS with POST, or with a signed GET from a client that is not a browser.");
         }
 
         if (call.Header("x-amz-target") is { } target)
@@ -165,8 +174,14 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
 
     private SqsAction ActionOfForm(SqsCall call)
     {
-        string name = call.Input.Text("Action")
-            ?? throw new AwsException("MissingAction", "The request has no Action.");
+        string name = call.Input.Text("Action") ?? throw (call.Head.Method == "GET"
+            ? new AwsException("UnknownOperationException", "The request has no Action.") { Status = 404 }
+            : new AwsException("MissingAction", "The request has no Action."));
+        if (name is "CreateQueue" or "ListQueues" && ServiceChoice.IsQueuePath(call.Head.Path))
+        {
+            throw SqsErrors.UnknownAction(name);
+        }
+
         call.Output.IsSts = StsActions.IsSigned(call.Head) || call.Input.Text("Version") == StsActions.Version;
         if (call.Output.IsSts) { return StsActions.Find(name); }
         call.Output.IsSns |= SnsActions.Claims(call.Input);

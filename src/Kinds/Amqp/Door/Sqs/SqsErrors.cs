@@ -17,7 +17,7 @@ internal static class SqsErrors
     {
         "QueueDoesNotExist" => Prefix + "NonExistentQueue",
         "QueueNameExists" => "QueueAlreadyExists",
-        "MessageNotInflight" or "EmptyBatchRequest" or "TooManyEntriesInBatchRequest" or "BatchEntryIdsNotDistinct"
+        "EmptyBatchRequest" or "TooManyEntriesInBatchRequest" or "BatchEntryIdsNotDistinct"
             or "BatchRequestTooLong" or "InvalidBatchEntryId" or "UnsupportedOperation" => Prefix + code,
         AwsException.AccessDenied => "AccessDenied",
         "UnrecognizedClientException" => "InvalidClientTokenId",
@@ -28,6 +28,18 @@ internal static class SqsErrors
         "SerializationException" => "MalformedInput",
         _ => code,
     };
+
+    /// <summary>Returns an error as the JSON dialect names it in <c>__type</c>.</summary>
+    public static AwsException InJson(AwsException error) => error.Code switch
+    {
+        "InvalidParameterValue" => new("InvalidParameterValueException", error.Message),
+        "MissingParameter" => new("MissingRequiredParameterException", error.Message),
+        _ => error,
+    };
+
+    /// <summary>Returns the text of an error in the form dialect.</summary>
+    public static string FormText(AwsException error) =>
+        error.Code == "QueueDoesNotExist" ? "The specified queue does not exist for this wsdl version." : error.Message;
 
     /// <summary>Returns the side that has caused an error.</summary>
     public static string Fault(AwsException error) => error.Status < 500 ? "Sender" : "Receiver";
@@ -45,6 +57,10 @@ internal static class SqsErrors
 
     /// <summary>Returns the error for a queue that does not exist.</summary>
     public static AwsException NoQueue() => new("QueueDoesNotExist", "The specified queue does not exist.");
+
+    /// <summary>Returns the error for an action that does not exist at the request's URL.</summary>
+    public static AwsException UnknownAction(string name) =>
+        new("UnknownOperationException", $"The action {Quote(name)} is not valid for this endpoint.");
 
     /// <summary>Returns the error for an attribute that a queue cannot have.</summary>
     public static AwsException UnknownAttribute(string name) =>

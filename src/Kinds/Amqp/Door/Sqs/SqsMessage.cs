@@ -36,6 +36,12 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
     /// <summary>The queue in which it last died, or null.</summary>
     public string? Source { get; init; }
 
+    /// <summary>True if it came from an SNS topic.</summary>
+    public bool IsOfTopic { get; init; }
+
+    /// <summary>The ARN of the subscription that has delivered it in an envelope, or null.</summary>
+    public string? Subscription { get; init; }
+
     private static ReadOnlySpan<byte> DataUrl => "data:application/octet-stream;base64,"u8;
 
     /// <summary>Reads a stored message. The id of one from an SNS topic depends on its first queue.</summary>
@@ -54,7 +60,12 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
         if (read.Id is [TopicMessage.SharedId, .. var shared])
         {
             string first = (message.HasDied ? headers["x-first-death-queue"]?.Text : null) ?? queue;
-            read = read with { Id = SqsIds.TextOf(TopicMessage.IdIn(first, shared)) };
+            read = read with
+            {
+                Id = SqsIds.TextOf(TopicMessage.IdIn(first, shared.Split('\n', 2)[0])),
+                IsOfTopic = true,
+                Subscription = TopicOrigin.SubscriptionOf(shared, first),
+            };
         }
 
         string? source = message.HasDied ? headers["x-last-death-queue"]?.Text : null;
@@ -129,7 +140,7 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
         int bytes = 0;
         foreach (MessageField field in fields)
         {
-            if (IsOfBroker(field.Name) || field.Name.Length > QueueLimits.NameBytes) { continue; }
+            if (IsOfBroker(field.Name) || Encoding.UTF8.GetByteCount(field.Name) > QueueLimits.NameBytes) { continue; }
             if (bytes + field.Size > MaxHeaderBytes) { continue; }
             bytes += field.Size;
             headers.Add((field.Name, HeaderOf(field)));

@@ -13,6 +13,8 @@ internal sealed class SqsOutput(ResponseDocument document, bool isXml, string id
 {
     private const int PieceLength = 8192;
 
+    private string? _unopened; // The start tag of the result, until it has content.
+
     /// <summary>True if the request is one of SNS.</summary>
     public bool IsSns { get => field && isXml; set; }
 
@@ -27,7 +29,11 @@ internal sealed class SqsOutput(ResponseDocument document, bool isXml, string id
     public void Begin(string action)
     {
         if (!isXml) { document.Begin(); }
-        else { document.SetText($"<?xml version=\"1.0\"?><{action}Response{Namespace}><{action}Result>", "text/xml"); }
+        else
+        {
+            document.SetText($"<?xml version=\"1.0\"?><{action}Response{Namespace}>", "text/xml");
+            _unopened = $"<{action}Result>";
+        }
     }
 
     /// <summary>Ends the result.</summary>
@@ -36,25 +42,33 @@ internal sealed class SqsOutput(ResponseDocument document, bool isXml, string id
         if (!isXml) { document.End(); }
         else
         {
-            Raw($"</{action}Result><ResponseMetadata><RequestId>{id}</RequestId></ResponseMetadata>");
-            Raw($"</{action}Response>");
+            (string end, _unopened) = (_unopened is null ? $"</{action}Result>" : $"<{action}Result/>", null);
+            Raw($"{end}<ResponseMetadata><RequestId>{id}</RequestId></ResponseMetadata></{action}Response>");
         }
     }
 
     /// <summary>Replaces the response by an error.</summary>
     public void Fail(AwsException error)
     {
+        _unopened = null;
         if (!isXml)
         {
-            document.Fail(error, SqsErrors.Service);
+            document.Fail(SqsErrors.InJson(error), SqsErrors.Service);
+            return;
+        }
+
+        if (error is { Code: "UnknownOperationException", Status: 404 })
+        {
+            document.SetText("<UnknownOperationException/>", "text/xml");
             return;
         }
 
         document.SetText($"<?xml version=\"1.0\"?><ErrorResponse{Namespace}><Error>", "text/xml");
         Text("Type", SqsErrors.Fault(error));
         Text("Code", IsSns ? error.Code : SqsErrors.FormCode(error.Code));
-        Text("Message", error.Message);
-        Raw($"<Detail/></Error><RequestId>{id}</RequestId></ErrorResponse>");
+        Text("Message", SqsErrors.FormText(error));
+        if (!IsSns) { Raw("<Detail/>"); }
+        Raw($"</Error><RequestId>{id}</RequestId></ErrorResponse>");
     }
 
     /// <summary>Writes a text, unless it is null.</summary>
@@ -173,5 +187,10 @@ internal sealed class SqsOutput(ResponseDocument document, bool isXml, string id
         if (!isXml) { document.Json.WriteEndObject(); }
     }
 
-    private void Raw(ReadOnlySpan<char> text) => Encoding.UTF8.GetBytes(text, document);
+    private void Raw(ReadOnlySpan<char> text)
+    {
+        if (_unopened is not null) { Encoding.UTF8.GetBytes(_unopened, document); }
+        _unopened = null;
+        Encoding.UTF8.GetBytes(text, document);
+    }
 }

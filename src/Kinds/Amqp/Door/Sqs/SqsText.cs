@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 using System.Text.Unicode;
 
 namespace Quorate.Amqp.Door.Sqs;
@@ -16,7 +17,6 @@ internal static class SqsText
         SearchValues.Create([.. Controls.Select(static code => (char)code), '\uFFFE', '\uFFFF']);
 
     private static readonly SearchValues<char> WordCharacters = SearchValues.Create(Word);
-    private static readonly SearchValues<char> NameCharacters = SearchValues.Create(Word + ".");
 
     /// <summary>True if a body or a string attribute can have these bytes. They are the characters of XML.</summary>
     public static bool IsText(ReadOnlySpan<byte> bytes) =>
@@ -36,8 +36,16 @@ internal static class SqsText
     public static bool IsWord(ReadOnlySpan<char> text) =>
         text.Length is > 0 and <= 80 && !text.ContainsAnyExcept(WordCharacters);
 
-    /// <summary>True if the name of a message attribute has only allowed characters.</summary>
-    public static bool HasNameCharacters(string name) => !name.AsSpan().ContainsAnyExcept(NameCharacters);
+    /// <summary>Returns the first character that the name of a message attribute cannot have, or null.</summary>
+    public static int? ForbiddenInName(string name)
+    {
+        foreach (Rune one in name.EnumerateRunes())
+        {
+            if (!Rune.IsLetterOrDigit(one) && one.Value is not ('-' or '_' or '.')) { return one.Value; }
+        }
+
+        return null;
+    }
 
     /// <summary>True for the id of a group, of a deduplication or of an attempt.</summary>
     public static bool IsToken(string text) =>

@@ -1,3 +1,4 @@
+using Quorate.Doors.AccessKeys;
 using Quorate.Doors.Audit;
 using Quorate.Doors.Aws;
 using Quorate.Doors.Http1;
@@ -15,7 +16,7 @@ internal static class StsActions
 
     /// <summary>True if the scope of a request's signature names STS.</summary>
     public static bool IsSigned(HttpRequest head) =>
-        head.Header("authorization")?.Contains("/sts/aws4_request", StringComparison.Ordinal) == true;
+        SignatureV4.CredentialOf(head)?.Contains("/sts/aws4_request", StringComparison.Ordinal) == true;
 
     /// <summary>Returns an action.</summary>
     /// <exception cref="AwsException">It is not served.</exception>

@@ -39,7 +39,7 @@ public static class ReceiptOperations
 
     /// <summary>
     /// Acknowledges a received message, even after its deadline. The outcome is <see cref="Outcome.Nothing"/> if the
-    /// message is gone or was delivered again.
+    /// message is gone, and <see cref="Outcome.Rejected"/> if the deadline has passed in a FIFO queue.
     /// </summary>
     public static void DeleteReceived(this BatchWriter batch, string queue, Receipt receipt)
     {
@@ -49,8 +49,8 @@ public static class ReceiptOperations
     }
 
     /// <summary>
-    /// Lets a received message return after the milliseconds, or at once for 0. The outcome is
-    /// <see cref="Outcome.Nothing"/> if the receipt is stale.
+    /// Lets a received message return after the milliseconds, or at once for 0. The outcomes are those of
+    /// <see cref="DeleteReceived(BatchWriter, string, Receipt)"/>.
     /// </summary>
     public static void ChangeDeadline(this BatchWriter batch, string queue, Receipt receipt, long milliseconds)
     {
@@ -69,18 +69,22 @@ public static class ReceiptOperations
     }
 
     internal static OpResult Receive(
-        QueueState state, LiveQueue queue, int most, long milliseconds, bool repeatsAlone = false)
+        QueueState state, LiveQueue queue, int most, long milliseconds, bool repeatsAlone = false, bool isOfSqs = false)
     {
         if (QueueTypeRules.CheckGet(state, queue) is { } locked) { return locked; }
         state.Topology.Use(queue);
         bool isCutShort = false;
+        bool hasAmazonOrder = isOfSqs && queue.Settings.IsFifo && state.Has(FeatureLevel.AmazonQueueRules);
         var taken = new List<Entry>();
         long deadline = state.Clock + Math.Max(milliseconds, TimeToRead);
         for (long bytes = 0; taken.Count < most && bytes < QueueLimits.UnsentBytes; bytes += taken[^1].Size)
         {
             bool mustBeNew = repeatsAlone && taken.Count > 0;
             if (mustBeNew && taken[0].Deliveries > 1) { break; }
-            Entry? next = taken is [.., { Group: { } group }] ? state.Groups.TakeNext(queue, group, mustBeNew) : null;
+            Entry? next = taken is [.., { Group: not null } last]
+                ? state.Groups.TakeNext(queue, last, mustBeNew, listsPositions: hasAmazonOrder)
+                : null;
+            if (hasAmazonOrder) { next ??= state.Groups.TakeOlderGroup(queue); }
             if ((next ?? state.Dispatcher.ExtractFirst(queue, out isCutShort, mustBeNew)) is not { } entry) { break; }
             if (entry.FirstReceived == 0) { entry = entry with { FirstReceived = state.Now }; }
             taken.Add(state.Dispatcher.Take(queue, entry, queue.Id, 0, deadline));
@@ -108,13 +112,10 @@ public static class ReceiptOperations
         (string name, var receipt) = (from.CleanName(), Receipt.Read(ref from));
         if (!from.AtEnd) { return Refusals.Malformed; }
         if (Guards.FindQueue(state, name, Need.Read, out LiveQueue queue) is { } refusal) { return refusal; }
-        if (Taken(state, queue, receipt) is { } taken)
-        {
-            state.Dispatcher.Acknowledge(taken);
-            return default;
-        }
-
-        return receipt.Owner == queue.Id && state.Backlog.DeleteReturned(receipt) ? default : new(Outcome.Nothing);
+        if (Find(state, queue, receipt, out Entry entry) is { } outcome) { return new(outcome); }
+        if (entry.Deadline != 0) { state.Dispatcher.Acknowledge(entry); }
+        else { state.Backlog.Acknowledge(entry); }
+        return default;
     }
 
     internal static OpResult ChangeDeadline(QueueState state, ref ByteReader from)
@@ -122,14 +123,32 @@ public static class ReceiptOperations
         (string name, var receipt, long milliseconds) = (from.CleanName(), Receipt.Read(ref from), from.VarInt());
         if (!from.AtEnd || !IsDuration(milliseconds)) { return Refusals.Malformed; }
         if (Guards.FindQueue(state, name, Need.Read, out LiveQueue queue) is { } refusal) { return refusal; }
-        if (Taken(state, queue, receipt) is not { } taken) { return new(Outcome.Nothing); }
-        if (milliseconds == 0) { state.Dispatcher.Return(taken, wasSent: true); }
-        else { state.Dispatcher.Extend(taken, state.Clock + milliseconds); }
+        if (Find(state, queue, receipt, out Entry entry) is { } outcome) { return new(outcome); }
+        long deadline = state.Clock + milliseconds;
+        if (entry.Deadline != 0 && milliseconds == 0) { state.Dispatcher.Return(entry, wasSent: true); }
+        else if (entry.Deadline != 0) { state.Dispatcher.Extend(entry, deadline); }
+        else if (!state.Has(FeatureLevel.AmazonQueueRules)) { return new(Outcome.Nothing); }
+        else if (milliseconds > 0 && entry.Deliveries > 0 && entry.Owner == queue.Id)
+        {
+            state.Dispatcher.Resume(queue, entry, deadline);
+        }
+
         return default;
     }
 
     private static bool IsDuration(long milliseconds) => milliseconds is >= 0 and <= QueueLimits.Duration;
 
-    private static Entry? Taken(QueueState state, LiveQueue queue, Receipt receipt) =>
-        receipt.Owner == queue.Id ? QueueQueries.Taken(state.Store, receipt) : null;
+    // Finds a receipt's message, which has a deadline if it is in flight. Otherwise, it returns the outcome.
+    private static Outcome? Find(QueueState state, LiveQueue queue, Receipt receipt, out Entry entry)
+    {
+        bool hasRules = state.Has(FeatureLevel.AmazonQueueRules);
+        Entry? found = receipt.Owner != queue.Id ? null
+            : QueueQueries.Taken(state.Store, receipt)
+            ?? (hasRules ? LateReceipts.FindAnywhere(state, receipt) : state.Backlog.FindReturned(receipt));
+        entry = found ?? default;
+        bool hasExpired = entry.Deadline == 0 || entry.Delivery != receipt.Delivery;
+        return found is null ? Outcome.Nothing
+            : hasRules && hasExpired && queue.Settings.IsFifo ? Outcome.Rejected
+            : null;
+    }
 }

@@ -36,7 +36,9 @@ internal static class DumpedRows
     };
 
     public static int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
-        NeedsFifthRelease((RowKind)key[0], value) ? FeatureLevel.FifthRelease : FeatureLevel.First;
+        NeedsSixthRelease(key, value) ? FeatureLevel.AmazonQueueRules
+        : NeedsFifthRelease((RowKind)key[0], value) ? FeatureLevel.FifthRelease
+        : FeatureLevel.First;
 
     /// <summary>Queues refer to a message and count it, so an empty one takes the place of a damaged one.</summary>
     public static LostRow? DescribeLoss(byte[] row) => row is [(byte)RowKind.Body, ..]
@@ -45,6 +47,13 @@ internal static class DumpedRows
             StandIn = new Message { RoutingKey = "quorate.damaged"u8, Properties = new([0, 0]) }.Encode(),
         }
         : null;
+
+    private static bool NeedsSixthRelease(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => (RowKind)key[0] switch
+    {
+        RowKind.Group => Rows.Decode(value, GroupState.Read).Positions.Length > 0,
+        RowKind.LateReceipt => LateReceipts.IsRedeliveryKey(key),
+        _ => false,
+    };
 
     private static bool NeedsFifthRelease(RowKind kind, ReadOnlySpan<byte> value) => kind switch
     {

@@ -108,7 +108,7 @@ public static class QueueQueries
     public static Entry? Taken(IStoreReader view, Receipt receipt) => Entry.Find(view, receipt.Key);
 
     /// <summary>Returns the ready messages of a queue in the order of delivery, after an <c>Entry.Order</c>.</summary>
-    /// <remarks>Of a FIFO queue, it returns only the first message of each group that has none in flight.</remarks>
+    /// <remarks>Of a FIFO queue, it returns only the first message of each group that may give one out.</remarks>
     public static IEnumerable<Entry> Ready(IStoreReader view, QueueCounts queue, long after = 0) => Rows.Scan(
         view, Rows.Key(RowKind.Ready, queue.Shelf, after + 1), Rows.Key(RowKind.Ready, queue.Shelf + 1), Entry.Read);
 

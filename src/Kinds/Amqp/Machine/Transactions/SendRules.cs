@@ -53,7 +53,7 @@ internal static class SendRules
     /// <param name="terms">Its terms.</param>
     /// <param name="unwritten">The memos of earlier messages that are not published yet. It gets this one's.</param>
     public static void SkipDuplicates(QueueState state, string? group, SendTerms terms, HashSet<string> unwritten) =>
-        state.Publisher.Router.Targets.RemoveAll(target => MemoOf(target, group, terms) is { } memo
+        state.Publisher.Router.Targets.RemoveAll(target => MemoOf(state, target, group, terms) is { } memo
             && (Memos.Find(state.Store, memo) is not null || !unwritten.Add(Convert.ToBase64String(memo))));
 
     /// <summary>Publishes a message that has no problem. The router then has the targets that got it.</summary>
@@ -64,7 +64,7 @@ internal static class SendRules
         SkipDuplicates(state, message.Group, terms, unwritten: []);
         string? group = message.Group;
         byte[][] memos =
-            [.. state.Publisher.Router.Targets.Select(target => MemoOf(target, group, terms)).OfType<byte[]>()];
+            [.. state.Publisher.Router.Targets.Select(target => MemoOf(state, target, group, terms)).OfType<byte[]>()];
 
         // All messages of a FIFO queue have the queue's delay, so that they stay in order.
         state.Publisher.PublishRouted(message, encoded, memos.Length > 0 ? null : 1000L * terms.Delay);
@@ -73,9 +73,9 @@ internal static class SendRules
         foreach (byte[] memo in memos) { Memos.Add(state, memo, sent.ToNumbers()); }
     }
 
-    private static byte[]? MemoOf(Destination target, string? group, SendTerms terms) =>
+    private static byte[]? MemoOf(QueueState state, Destination target, string? group, SendTerms terms) =>
         target is LiveQueue { Settings.IsFifo: true } queue
-            ? Memos.OfSend(queue.Id, new SqsAttributes(queue.Definition).ScopeOf(group), terms.Deduplication)
+            ? Memos.OfSend(state, queue, group, terms.Deduplication)
             : null;
 
     private static string? FifoProblem(SqsAttributes queue, string? group, bool isHeld, SendTerms terms) =>

@@ -46,14 +46,15 @@ internal sealed class SimReceiver(QueueWorkload workload, SimQueue queue, Prng r
         Ledger.Demand(copy.Receipts.TrueForAll(one => one.Count != count), $"{copy} has two receipts numbered {count}");
         Ledger.Demand(older is null || MayBeVisible(older), $"{copy} is visible again before its timeout");
         copy.Receipts.Add(receipt);
-        if (older is not null && random.Chance(1, 2)) { Delete(older, static () => { }); }
-        else if (random.Chance(1, 2)) { Start(); }
+        bool usesOlder = older is not null && random.Chance(1, 2);
+        if (!usesOlder && random.Chance(1, 2)) { Start(); }
         else
         {
             copy.MayBeAcknowledged = true;
-            Delete(receipt, () =>
+            bool mustDelete = !usesOlder || Cluster.Options.Level >= FeatureLevel.AmazonQueueRules;
+            Delete(usesOlder ? older! : receipt, () =>
             {
-                if (!MayBeVisible(receipt)) { Ledger.Acknowledge(copy); }
+                if (mustDelete && !MayBeVisible(receipt)) { Ledger.Acknowledge(copy); }
             });
         }
     }

@@ -9,7 +9,6 @@ namespace Quorate.Amqp.Door.Sqs;
 internal static class PublishActions
 {
     private const int MaxSubjectLength = 100;
-    private const int MaxFields = 150;
 
     public static ValueTask PublishAsync(SqsCall call) => call.Input.Field("PhoneNumber") is null
         ? BatchEntry.ServeOneAsync(call, PublishAsync)
@@ -31,11 +30,7 @@ internal static class PublishActions
             throw SnsErrors.Invalid("Subject", $"It must be one line of 1 to {MaxSubjectLength} characters.");
         }
 
-        string? problem = fields.Count > MaxFields ? $"A message can have at most {MaxFields} attributes."
-            : fields.DistinctBy(static one => one.Name).Count() < fields.Count
-                ? "The names of message attributes must be distinct."
-            : fields.Select(static one => one.Problem()).FirstOrDefault(static one => one is not null);
-        if (problem is not null) { throw new AwsException("ParameterValueInvalid", problem); }
+        SnsFields.Check(fields);
         return new(body, body.Length + fields.Sum(static one => one.Size))
         {
             Fields = [.. fields.Concat(added).Select(static one => (one.Name, one.Type, one.Value))],
@@ -54,13 +49,26 @@ internal static class PublishActions
         string target = call.Input.Field("TopicArn") is null && call.Input.Field("TargetArn") is not null
             ? "TargetArn"
             : "TopicArn";
+        if (call.Input.Text(target)?.Contains(":endpoint/", StringComparison.Ordinal) == true)
+        {
+            throw SnsErrors.Invalid(target, "No endpoint found for the target arn specified");
+        }
+
         string topic = call.TopicName(target);
-        List<(BatchEntry Entry, TopicMessage Message)> valid =
-            BatchEntry.Parse(entries, entry => Read(call, entry.Input) with { Arn = call.Input.Required(target) });
+
+        // As at Amazon, an invalid structure or attribute fails the whole batch.
+        Dictionary<BatchEntry, (string Text, List<MessageField> Fields)> contents = [];
+        foreach (BatchEntry entry in entries)
+        {
+            string path = isBatch ? $"publishBatchRequestEntries.{contents.Count + 1}.member." : "";
+            contents[entry] = (TextOf(entry.Input), SnsFields.Read(entry.Input, path));
+        }
+
+        List<(BatchEntry Entry, TopicMessage Message)> valid = BatchEntry.Parse(entries, entry =>
+            Read(call, entry.Input, contents[entry]) with { Arn = call.Input.Required(target) });
         if (valid.Sum(static one => (long)one.Message.Size) > SqsAttributes.MaxMessageBytes)
         {
-            throw new AwsException(
-                isBatch ? "BatchRequestTooLong" : "InvalidParameter", "Message too long. No topic takes over 1 MiB.");
+            throw isBatch ? new("BatchRequestTooLong", "Batch too long") : SnsErrors.Invalid("Message too long");
         }
 
         OpResult all = await call
@@ -78,20 +86,10 @@ internal static class PublishActions
         }
     }
 
-    private static TopicMessage Read(SqsCall call, Parameters input)
+    private static TopicMessage Read(SqsCall call, Parameters input, (string Text, List<MessageField> Fields) content)
     {
-        string text = input.Text("Message") is { Length: > 0 } given
-            ? given
-            : throw new AwsException("InvalidParameter", "Empty message");
-        if (input.Text("MessageStructure") == "json") { text = TextForQueues(text); }
-        else if (input.Text("MessageStructure") is not (null or "" or "string"))
-        {
-            throw SnsErrors.Invalid("MessageStructure", "Its only value is json.");
-        }
-
-        List<MessageField> fields = input.MapEntries("MessageAttributes").ConvertAll(static one =>
-            MessageField.Parse(one.Text("Name") ?? "", one.Field("Value") ?? new FormParameters()));
-        return MessageOf(Encoding.UTF8.GetBytes(text), input.Text("Subject"), fields) with
+        if (content.Text.Length == 0) { throw SnsErrors.Invalid("Empty message"); }
+        return MessageOf(Encoding.UTF8.GetBytes(content.Text), input.Text("Subject"), content.Fields) with
         {
             Group = SendActions.Token(input, "MessageGroupId") ?? "",
             Deduplication = SendActions.Token(input, "MessageDeduplicationId") ?? "",
@@ -99,6 +97,13 @@ internal static class PublishActions
             Trace = call.Header("x-amzn-trace-id") ?? "",
         };
     }
+
+    private static string TextOf(Parameters input) => input.Text("MessageStructure") switch
+    {
+        "json" when input.Text("Message") is { Length: > 0 } text => TextForQueues(text),
+        null or "" or "string" or "json" => input.Text("Message") ?? "",
+        _ => throw SnsErrors.Invalid("MessageStructure", "Its only value is json."),
+    };
 
     private static string TextForQueues(string structure)
     {
@@ -110,19 +115,19 @@ internal static class PublishActions
             {
                 if (reader is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 }
                     && reader.GetString() is ("default" or "sqs") and var key && reader.Read()
-                    && reader.TokenType == JsonTokenType.String && !texts.TryAdd(key, reader.GetString()!))
+                    && reader.TokenType == JsonTokenType.String)
                 {
-                    throw SnsErrors.Invalid("Message Structure", $"The key {key} is repeated.");
+                    texts[key] = reader.GetString()!;
                 }
             }
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw SnsErrors.Invalid("Message Structure", "JSON message body failed to parse.");
+            throw SnsErrors.Invalid("Message Structure - JSON message body failed to parse");
         }
 
         return texts.TryGetValue("default", out string? text)
             ? texts.GetValueOrDefault("sqs", text)
-            : throw SnsErrors.Invalid("Message Structure", "No default entry in JSON message body.");
+            : throw SnsErrors.Invalid("Message Structure - No default entry in JSON message body");
     }
 }

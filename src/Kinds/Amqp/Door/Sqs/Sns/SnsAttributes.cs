@@ -14,16 +14,32 @@ internal static class SnsAttributes
         SqsAttributes.Table(Distinct(given)
             .Select(one => (one.Name, OfTopic(one.Name, one.Value, SnsTopic.IsFifoName(topic)))));
 
-    /// <summary>Reads attributes of a subscription. The machine checks the filter policy, with its scope.</summary>
+    /// <summary>Reads attributes of a subscription. The machine checks that a filter policy fits its scope.</summary>
     /// <exception cref="AwsException">One is invalid, or the server cannot honor it.</exception>
     public static FieldTable OfSubscription(IEnumerable<(string Name, string Value)> given)
     {
         FieldTable stored =
             SqsAttributes.Table(Distinct(given).Select(static one => (one.Name, OfSubscription(one.Name, one.Value))));
         if (stored[SqsAttributes.RedrivePolicy]?.Text is not { } policy) { return stored; }
-        string queue = QueueAttributes.FromJson(SqsAttributes.RedrivePolicy, policy, static json =>
-            SqsCall.NameInArn("deadLetterTargetArn", new JsonParameters(json).Required("deadLetterTargetArn")));
-        return stored.With(SnsSubscription.DeadLetterQueue, FieldValue.Of(queue));
+        return stored.With(SnsSubscription.DeadLetterQueue, FieldValue.Of(DeadLetterQueueOf(policy)));
+    }
+
+    private static string DeadLetterQueueOf(string policy)
+    {
+        string arn;
+        try
+        {
+            arn = QueueAttributes.FromJson(
+                SqsAttributes.RedrivePolicy, policy,
+                static json => new JsonParameters(json).Text("deadLetterTargetArn") ?? "");
+        }
+        catch (AwsException)
+        {
+            throw SnsErrors.Invalid("RedrivePolicy: failed to parse JSON.");
+        }
+
+        return policy.Length == 0 ? ""
+            : SqsCall.QueueIn(arn) ?? throw SnsErrors.Invalid("RedrivePolicy: deadLetterTargetArn is an invalid arn");
     }
 
     private static IEnumerable<(string Name, string Value)> Distinct(IEnumerable<(string Name, string Value)> given) =>
@@ -51,10 +67,13 @@ internal static class SnsAttributes
 
     private static string OfSubscription(string name, string value) => name switch
     {
-        "RawMessageDelivery" => Flag(name, value),
+        "RawMessageDelivery" => Choice(name, value, "Must be true or false.", "true", "false"),
         "FilterPolicyScope" when value.Length == 0 => "",
-        "FilterPolicyScope" => QueueAttributes.OneOf(name, value, "MessageAttributes", "MessageBody"),
+        "FilterPolicyScope" => Choice(
+            name, value, "Please use either MessageBody or MessageAttributes", "MessageAttributes", "MessageBody"),
         "FilterPolicy" when value.Length > MaxFilterLength => throw SnsErrors.Invalid(name, "It exceeds 256 KiB."),
+        "FilterPolicy" when !IsEmpty(value) && SnsSubscription.FilterProblem(value) is { } problem =>
+            throw SnsErrors.Invalid($"FilterPolicy: {problem}"),
         "FilterPolicy" or SqsAttributes.RedrivePolicy => IsEmpty(value) ? "" : value,
         "ReplayPolicy" => Unset(name, value, "Topics have no archive."),
         "SubscriptionRoleArn" => Unset(name, value, "It applies only to Firehose, which is not supported."),
@@ -64,6 +83,10 @@ internal static class SnsAttributes
     private static string OfEither(string name, string value) => name == "DeliveryPolicy"
         ? Unset(name, value, "It applies only to HTTP endpoints, which are not supported.")
         : throw SnsErrors.Invalid("AttributeName", $"The attribute {SqsErrors.Quote(name)} is unknown.");
+
+    private static string Choice(string name, string value, string advice, params string[] choices) =>
+        choices.FirstOrDefault(one => one.Equals(value, StringComparison.OrdinalIgnoreCase))
+        ?? throw SnsErrors.Invalid($"{name}: Invalid value [{value}]. {advice}");
 
     private static string Flag(string name, string value) => QueueAttributes.OneOf(name, value, "true", "false");
 

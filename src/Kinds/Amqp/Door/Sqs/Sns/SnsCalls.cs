@@ -1,5 +1,8 @@
+using System.Buffers.Binary;
+using System.Text;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Doors.AccessKeys;
 using Quorate.Doors.Aws;
 using Quorate.Node.Logging;
 
@@ -30,7 +33,8 @@ internal static class SnsCalls
 
     /// <summary>True if a topic can have this name.</summary>
     public static bool IsTopicName(string name) => name.Length <= SnsTopic.MaxNameLength
-        && SqsText.HasNameCharacters(name) && name.Split('.') is [not ""] or [not "", "fifo"];
+        && Ascii.IsValid(name) && SqsText.ForbiddenInName(name) is null
+        && name.Split('.') is [not ""] or [not "", "fifo"];
 
     /// <summary>Returns the name in a topic's ARN, or null. Any region and account name the same topic.</summary>
     public static string? TopicIn(string arn) =>
@@ -39,8 +43,35 @@ internal static class SnsCalls
             : null;
 
     /// <summary>Notes the topic that a parameter names, and returns its name.</summary>
-    public static string TopicName(this SqsCall call, string parameter = "TopicArn") => call.AboutTopic(
-        TopicIn(call.Input.Required(parameter)) ?? throw SnsErrors.Invalid(parameter, "It is not the ARN of a topic."));
+    /// <remarks>As at Amazon, a client reaches only the ARNs of the region for which it signs.</remarks>
+    public static string TopicName(this SqsCall call, string parameter = "TopicArn")
+    {
+        string arn = call.Arn(parameter);
+        string name = TopicIn(arn) ?? throw SnsErrors.Invalid(parameter);
+        return arn.Split(':')[3] == call.Region || SignatureV4.CredentialOf(call.Head) is null
+            ? call.AboutTopic(name)
+            : throw SnsErrors.Invalid(parameter);
+    }
+
+    /// <summary>Returns a parameter that must have the elements of an ARN.</summary>
+    public static string Arn(this SqsCall call, string parameter)
+    {
+        string arn = call.Input.Text(parameter)
+            ?? throw SnsErrors.Invalid(parameter, "no value for required parameter");
+        int count = arn.AsSpan().Count(':') + 1;
+        return count >= 6
+            ? arn
+            : throw SnsErrors.Invalid(parameter, $"An ARN must have at least 6 elements, not {count}");
+    }
+
+    /// <summary>Returns the id in a UUID, or 0 if the server has not issued it, or null for another text.</summary>
+    public static long? IdOf(string text)
+    {
+        if (text.Length != 36 || !Guid.TryParse(text, out Guid uuid)) { return null; }
+        byte[] bytes = uuid.ToByteArray(bigEndian: true);
+        long id = BinaryPrimitives.ReadInt64BigEndian([.. bytes.AsSpan(0, 4), .. bytes.AsSpan(12)]);
+        return id > 0 && SnsSubscription.TextOf(id) == text ? id : 0;
+    }
 
     /// <summary>Returns the ARN of a topic.</summary>
     public static string TopicArn(this SqsCall call, string name) =>

@@ -1,6 +1,6 @@
-using System.Buffers.Binary;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Doors.Aws;
 using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Sqs;
@@ -11,30 +11,27 @@ internal static class SubscriptionActions
     private const string Arn = "SubscriptionArn";
     private const int MaxEndpointLength = 512;
 
+    private static readonly string[] OtherProtocols =
+        ["http", "https", "email", "email-json", "sms", "application", "lambda", "firehose"];
+
     public static async ValueTask SubscribeAsync(SqsCall call)
     {
         string topic = call.TopicName();
-        string protocol = call.Input.Required("Protocol");
-        if (!"sqs".Equals(protocol, StringComparison.OrdinalIgnoreCase))
+        (string queue, FieldTable attributes) = ("", default);
+        try
         {
-            throw SnsErrors.Invalid(
-                "Protocol", $"The server does not deliver to {SqsErrors.Quote(protocol)}. Subscribe a queue with sqs.");
+            attributes = SnsAttributes.OfSubscription(call.GivenAttributes());
+            queue = QueueOf(call);
+        }
+        catch (AwsException)
+        {
+            // Amazon reports a missing topic first.
+            using IReadView view = await call.ViewAsync(ReadLevel.Linearizable).ConfigureAwait(false);
+            call.VisibleTopic(view, topic);
+            throw;
         }
 
-        string endpoint = call.Input.Required("Endpoint");
-        if (endpoint.Length > MaxEndpointLength) { throw SnsErrors.Invalid("Endpoint", "It is too long."); }
-        string queue = SqsCall.NameInArn("Endpoint", endpoint);
-
-        // In the ARNs of S3's events, a name in place of the account selects a keyspace.
-        string account = endpoint.Split(':')[4];
-        if (!account.All(char.IsAsciiDigit) && account != call.Session.Keyspace.Name)
-        {
-            throw SnsErrors.Invalid(
-                "Endpoint", $"A topic delivers only within its own keyspace. Use the account {SqsCall.Account}.");
-        }
-
-        FieldTable attributes = SnsAttributes.OfSubscription(call.GivenAttributes())
-            .With(SnsSubscription.Endpoint, FieldValue.Of(endpoint));
+        attributes = attributes.With(SnsSubscription.Endpoint, FieldValue.Of(call.Input.Required("Endpoint")));
         OpResult result =
             await call.DefineAsync(batch => batch.Subscribe(topic, queue, attributes)).ConfigureAwait(false);
         call.Output.Text(Arn, $"{call.Input.Required("TopicArn")}:{SnsSubscription.TextOf(result.Numbers[0])}");
@@ -57,7 +54,7 @@ internal static class SubscriptionActions
     {
         (string topicArn, string topic, long id) = Named(call);
         using IReadView view = await call.ViewAsync(ReadLevel.Linearizable).ConfigureAwait(false);
-        call.VisibleTopic(view, topic);
+        if (!call.Rights(view).MaySee(SqsCall.Host, topic)) { call.VisibleTopic(view, topic); }
         if (SnsSubscription.Find(view, topic, id) is not { } found || !IsVisible(call.Rights(view), found))
         {
             throw SnsErrors.Missing("Subscription");
@@ -68,6 +65,7 @@ internal static class SubscriptionActions
         call.Output.WriteAttributes(
         [
             .. Summary(topicArn, found), ("PendingConfirmation", "false"), ("ConfirmationWasAuthenticated", "true"),
+            ("SubscriptionPrincipal", $"arn:aws:iam::{SqsCall.Account}:user/{found.Author ?? "anonymous"}"),
             .. from name in names where found[name].Length > 0 select (name, found[name]),
         ]);
     }
@@ -79,7 +77,7 @@ internal static class SubscriptionActions
     private static async ValueTask ListAsync(SqsCall call, string? topic)
     {
         long first = call.Input.Text("NextToken") is not { Length: > 0 } token ? 0
-            : IdOf(token) is > 0 and long id ? id
+            : SnsCalls.IdOf(token) is > 0 and long id ? id
             : throw SnsErrors.Invalid("NextToken", "No earlier call has returned it.");
         using IReadView view = await call.ViewAsync(ReadLevel.Linearizable).ConfigureAwait(false);
         QueueRights rights = call.Rights(view);
@@ -93,6 +91,31 @@ internal static class SubscriptionActions
             one => one.Fields.ForEach(pair => call.Output.Text(pair.Name, pair.Value)));
     }
 
+    private static string QueueOf(SqsCall call)
+    {
+        string protocol = SqsErrors.Quote(call.Input.Required("Protocol"));
+        if (!"sqs".Equals(protocol, StringComparison.OrdinalIgnoreCase))
+        {
+            throw OtherProtocols.Contains(protocol, StringComparer.OrdinalIgnoreCase)
+                ? SnsErrors.Invalid(
+                    "Protocol", $"The server does not deliver to {protocol}. Subscribe a queue with sqs.")
+                : SnsErrors.Invalid($"Amazon SNS does not support this protocol string: {protocol}");
+        }
+
+        string endpoint = call.Input.Required("Endpoint");
+        if (endpoint.Length > MaxEndpointLength || SqsCall.QueueIn(endpoint) is not { } queue)
+        {
+            throw SnsErrors.Invalid("SQS endpoint ARN");
+        }
+
+        // In the ARNs of S3's events, a name in place of the account selects a keyspace.
+        string account = endpoint.Split(':')[4];
+        return account.All(char.IsAsciiDigit) || account == call.Session.Keyspace.Name
+            ? queue
+            : throw SnsErrors.Invalid(
+                "Endpoint", $"A topic delivers only within its own keyspace. Use the account {SqsCall.Account}.");
+    }
+
     private static bool IsVisible(QueueRights rights, SnsSubscription one) =>
         rights.MaySee(SqsCall.Host, one.Definition.Source) && rights.MaySee(SqsCall.Host, one.Definition.Destination);
 
@@ -104,19 +127,10 @@ internal static class SubscriptionActions
 
     private static (string TopicArn, string Topic, long Id) Named(SqsCall call)
     {
-        string arn = call.Input.Required(Arn);
+        string arn = call.Arn(Arn);
         int end = arn.LastIndexOf(':');
-        return end > 0 && SnsCalls.TopicIn(arn[..end]) is { } topic && IdOf(arn[(end + 1)..]) is { } id
+        return SnsCalls.TopicIn(arn[..end]) is { } topic && SnsCalls.IdOf(arn[(end + 1)..]) is { } id
             ? (arn[..end], call.AboutTopic(topic), id)
-            : throw SnsErrors.Invalid(Arn, "It is not the ARN of a subscription.");
-    }
-
-    // Returns 0 for a UUID that no subscription can have, and null for another text.
-    private static long? IdOf(string text)
-    {
-        if (text.Length != 36 || !Guid.TryParse(text, out Guid uuid)) { return null; }
-        byte[] bytes = uuid.ToByteArray(bigEndian: true);
-        long id = BinaryPrimitives.ReadInt64BigEndian([.. bytes.AsSpan(0, 4), .. bytes.AsSpan(12)]);
-        return id > 0 && SnsSubscription.TextOf(id) == text ? id : 0;
+            : throw SnsErrors.Invalid("SubscriptionId");
     }
 }

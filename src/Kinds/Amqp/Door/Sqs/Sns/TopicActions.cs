@@ -10,14 +10,17 @@ internal static class TopicActions
 {
     private const string Resource = "ResourceArn";
 
+    // Amazon shows this default for every topic. It applies only to HTTP endpoints.
+    private const string DeliveryPolicy =
+        """{"http":{"defaultHealthyRetryPolicy":{"minDelayTarget":20,"maxDelayTarget":20,"numRetries":3,"""
+        + """ "numMaxDelayRetries":0,"numNoDelayRetries":0,"numMinDelayRetries":0,"backoffFunction":"linear"},"""
+        + """ "disableSubscriptionOverrides":false,"""
+        + """ "defaultRequestPolicy":{"headerContentType":"text/plain; charset=UTF-8"}}}""";
+
     public static async ValueTask CreateAsync(SqsCall call)
     {
-        string name = call.Input.Required("Name");
-        if (!SnsCalls.IsTopicName(name))
-        {
-            throw SnsErrors.Invalid("Topic Name", "It must have 1 to 256 letters, digits, hyphens or underscores.");
-        }
-
+        string name = call.Input.Text("Name") ?? "";
+        if (!SnsCalls.IsTopicName(name)) { throw SnsErrors.Invalid("Topic Name"); }
         if (call.Input.Text("DataProtectionPolicy") is { Length: > 0 })
         {
             throw SnsErrors.Invalid("DataProtectionPolicy", "The server does not inspect messages for sensitive data.");
@@ -55,7 +58,7 @@ internal static class TopicActions
         [
             (SnsTopic.Arn, arn), .. topic.Attributes, ("Owner", SqsCall.Account), ("DisplayName", ""),
             ("Policy", DefaultPolicy(arn)), ("SubscriptionsConfirmed", $"{SnsSubscription.All(view, topic).Count()}"),
-            ("SubscriptionsPending", "0"), ("SubscriptionsDeleted", "0"),
+            ("SubscriptionsPending", "0"), ("SubscriptionsDeleted", "0"), ("EffectiveDeliveryPolicy", DeliveryPolicy),
         ];
         if (topic.IsFifo) { attributes.Add(("ContentBasedDeduplication", "false")); }
         call.Output.WriteAttributes(attributes);
@@ -64,6 +67,7 @@ internal static class TopicActions
     public static async ValueTask SetAsync(SqsCall call)
     {
         string name = call.TopicName();
+        if (call.Input.Text("AttributeName") == "FifoTopic") { throw SnsErrors.Invalid("AttributeName"); }
         FieldTable attributes = SnsAttributes.OfTopic(name, call.GivenAttributes());
         await call.DefineAsync(batch => batch.ChangeTopic(name, attributes)).ConfigureAwait(false);
     }
@@ -87,8 +91,14 @@ internal static class TopicActions
         await call.DefineAsync(batch => batch.ChangeTopic(call.TopicName(Resource), default, tags))
             .ConfigureAwait(false);
 
-    private static List<(string, string?)> TagsOf(SqsCall call) => call.Input.Members("Tags")
-        .ConvertAll(static tag => QueueActions.Tag(tag.Required("Key"), tag.Text("Value") ?? ""));
+    private static List<(string, string?)> TagsOf(SqsCall call)
+    {
+        List<(string Key, string?)> tags = call.Input.Members("Tags")
+            .ConvertAll(static tag => QueueActions.Tag(tag.Required("Key"), tag.Text("Value") ?? ""));
+        return tags.DistinctBy(static tag => tag.Key).Count() == tags.Count
+            ? tags
+            : throw SnsErrors.Invalid("Duplicated keys are not allowed.");
+    }
 
     // Terraform parses the policy of every topic.
     private static string DefaultPolicy(string arn) => $$$"""

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using Quorate.Core;
 
 namespace Quorate.Amqp.Machine;
 
@@ -11,6 +12,7 @@ internal sealed class FanOut(QueueState state, Exchange exchange, TopicMessage m
 {
     private readonly SnsTopic _topic = new(exchange.Definition);
     private readonly List<(LiveQueue Queue, bool IsRaw)> _copies = [];
+    private readonly List<(string Queue, long Subscription)> _notified = [];
     private bool _isDuplicate;
     private int? _envelopeBytes;
 
@@ -85,8 +87,11 @@ internal sealed class FanOut(QueueState state, Exchange exchange, TopicMessage m
         string id = TopicMessage.IdOf(state.Now, number);
         foreach (IGrouping<bool, LiveQueue> queues in _copies.GroupBy(static one => one.IsRaw, static one => one.Queue))
         {
-            byte[] encoded =
-                message.Encode(_topic.Name, id, queues.Key ? null : Envelope.Of(_topic, message, state.Now, number));
+            ByteWriter? envelope = queues.Key ? null : Envelope.Of(_topic, message, state.Now, number);
+            string origin = queues.Key || !state.Has(FeatureLevel.AmazonQueueRules)
+                ? ""
+                : TopicOrigin.Write(message.Arn.Length > 0 ? message.Arn : _topic[SnsTopic.Arn], _notified);
+            byte[] encoded = message.Encode(_topic.Name, id, origin, envelope);
             state.Publisher.Router.Targets.Clear();
             state.Publisher.Router.Targets.AddRange(queues);
             state.Publisher.PublishRouted(Message.Read(encoded), encoded, delay: null);
@@ -159,6 +164,7 @@ internal sealed class FanOut(QueueState state, Exchange exchange, TopicMessage m
         Added[queue.Id] = (bytes + body, messages + 1);
         if (isFifo) { Unwritten.Add(Convert.ToBase64String(MemoOf(queue))); }
         _copies.Add((queue, isRaw));
+        if (!isRaw) { _notified.Add((queue.Definition.Name, subscription.Definition.Id)); }
         return null;
 
         string Name() => state.Rights.MaySee(queue.Host.Name, queue.Definition.Name)
@@ -166,8 +172,7 @@ internal sealed class FanOut(QueueState state, Exchange exchange, TopicMessage m
             : $"A queue of the subscription {subscription.ArnIn(_topic)}";
     }
 
-    private byte[] MemoOf(LiveQueue queue) =>
-        Memos.OfSend(queue.Id, new SqsAttributes(queue.Definition).ScopeOf(message.Group), message.Deduplication);
+    private byte[] MemoOf(LiveQueue queue) => Memos.OfSend(state, queue, message.Group, message.Deduplication);
 
     private bool IsKnown(byte[] memo) =>
         Memos.Find(state.Store, memo) is not null || Unwritten.Contains(Convert.ToBase64String(memo));

@@ -107,6 +107,7 @@ public static class SubscriptionOperations
             ?? Guards.CheckQueue(state, queue, Need.Manage)
             ?? CheckTarget(state, next.Source, queue)
             ?? CheckTarget(state, next.Source, subscription[SnsSubscription.DeadLetterQueue])
+            ?? CheckDeadLetterType(state, queue, changes[SnsSubscription.DeadLetterQueue]?.Text)
             ?? CheckLimits(subscription, [.. topic.Bindings.Values.Where(one => one != current)])
             ?? Guards.CheckDeclare(state, next.Weight - (current?.Definition.Weight ?? 0));
         if (refusal is not null) { return refusal.Value; }
@@ -121,6 +122,13 @@ public static class SubscriptionOperations
         : SnsTopic.IsFifoName(queue) && !SnsTopic.IsFifoName(topic)
             ? SqsFault.InvalidParameter.Because("FIFO SQS Queues can not be subscribed to standard SNS topics.")
         : Guards.CheckQueue(state, queue, Need.Write);
+
+    private static OpResult? CheckDeadLetterType(QueueState state, string queue, string? target) =>
+        state.Has(FeatureLevel.AmazonQueueRules) && SnsTopic.IsFifoName(queue) && target is { Length: > 0 }
+        && !SnsTopic.IsFifoName(target)
+            ? SqsFault.InvalidParameter.Because(
+                "RedrivePolicy: must use a FIFO queue as DLQ for a FIFO Subscription to a FIFO Topic.")
+            : null;
 
     private static OpResult? CheckLimits(SnsSubscription next, Binding[] others) =>
         others.Length >= MaxSubscriptions

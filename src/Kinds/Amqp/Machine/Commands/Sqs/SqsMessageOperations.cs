@@ -125,7 +125,7 @@ public static class SqsMessageOperations
             return OpResult.Done(Memos.Find(state.Store, memo));
         }
 
-        OpResult result = ReceiptOperations.Receive(state, queue, most, timeout);
+        OpResult result = ReceiptOperations.Receive(state, queue, most, timeout, isOfSqs: true);
         if (attempt.Length > 0 && queue.Settings.IsFifo && !result.Numbers.IsEmpty)
         {
             Memos.Add(state, memo, result.Numbers.AsSpan());
@@ -159,8 +159,7 @@ public static class SqsMessageOperations
         int limit = attributes.Number("MaximumMessageSize");
         if (send.Size > limit) { return [(long)Outcome.Failed, 0, 0, limit]; }
         bool isFifo = attributes.IsFifo;
-        string scope = attributes.ScopeOf(send.Message.Group);
-        byte[] memo = isFifo ? Memos.OfSend(queue.Id, scope, send.Deduplication) : [];
+        byte[] memo = isFifo ? Memos.OfSend(state, queue, send.Message.Group, send.Deduplication) : [];
         if (isFifo && Memos.Find(state.Store, memo) is { } original) { return original; }
 
         // All messages of a FIFO queue have the queue's delay, so that they stay in order.

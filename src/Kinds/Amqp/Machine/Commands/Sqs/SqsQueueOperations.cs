@@ -121,7 +121,11 @@ public static class SqsQueueOperations
 
     private static string? RedriveProblem(QueueState state, QueueDefinition source, string name)
     {
-        if (name == source.Name) { return "A queue cannot be its own dead-letter queue."; }
+        if (name == source.Name && !state.Has(FeatureLevel.AmazonQueueRules))
+        {
+            return "A queue cannot be its own dead-letter queue.";
+        }
+
         if (state.Host.Queues.GetValueOrDefault(name) is not { } target)
         {
             return "Dead letter target does not exist.";

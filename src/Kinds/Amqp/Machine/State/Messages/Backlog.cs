@@ -76,7 +76,7 @@ internal sealed class Backlog(QueueState state)
         state.Fronts.NoteChanged(queue, entry.Order, isDeleted: true);
         Count(queue, entry, -1);
         QuorumOrder.NoteServed(queue, entry);
-        if (entry.Group is not null) { state.Groups.TakeFirst(queue, entry.Group); }
+        if (entry.Group is not null) { state.Groups.TakeFirst(queue, entry); }
     }
 
     /// <summary>Takes a ready message out of its queue and its group.</summary>
@@ -101,12 +101,18 @@ internal sealed class Backlog(QueueState state)
     public bool DeleteReturned(Receipt receipt)
     {
         if (FindReturned(receipt) is not { } entry) { return false; }
+        Acknowledge(entry);
+        return true;
+    }
+
+    /// <summary>Acknowledges a ready or blocked message.</summary>
+    public void Acknowledge(in Entry entry)
+    {
         LiveQueue queue = state.Topology.Queue(entry.Queue)!;
         if (!state.Groups.RemoveBlocked(queue, entry)) { Remove(queue, entry); }
         Drop(entry);
         queue.Counts.Acknowledged++;
         QueueTraffic.Count(state, queue, Flow.Acknowledged);
-        return true;
     }
 
     public void Count(LiveQueue queue, in Entry entry, int sign)

@@ -22,12 +22,13 @@ internal sealed class DeadLetters(QueueState state)
 {
     /// <summary>True if a returned message has used up its deliveries.</summary>
     /// <remarks>
-    /// As in SQS, a message stays in an SQS queue whose dead-letter queue does not exist. RabbitMQ's default limit
-    /// drops no message of a client of another protocol, which does not expect that.
+    /// As in SQS, a message stays in an SQS queue whose dead-letter queue does not exist or is the queue itself.
+    /// RabbitMQ's default limit drops no message of a client of another protocol, which does not expect that.
     /// </remarks>
     public static bool IsOverLimit(LiveQueue queue, in Entry entry) => entry.Deliveries > queue.Settings.DeliveryLimit
         && !(entry.Channel == 0 && queue.Settings is { HasDefaultLimit: true, DeadLetterExchange: null })
-        && (!queue.Settings.IsSqs || queue.Host.Queues.ContainsKey(queue.Settings.DeadLetterKey ?? ""));
+        && (!queue.Settings.IsSqs || (queue.Settings.DeadLetterKey != queue.Definition.Name
+            && queue.Host.Queues.ContainsKey(queue.Settings.DeadLetterKey ?? "")));
 
     /// <summary>True if timers that are behind still have to move dead letters out of the queue.</summary>
     public bool ArePending(LiveQueue queue) => queue.Settings.DeadLetterExchange is not null
@@ -75,7 +76,7 @@ internal sealed class DeadLetters(QueueState state)
         Arrival arrival = ExchangeOf(queue, reason) is not { } exchange ? Arrival.Unroutable
             : state.IsPaused(queue.Route) ? Arrival.Paused
             : state.Publisher.ForwardWithinLimits(
-                exchange, Describe(Bodies.Copy(state, entry), queue, reason), entry.Time, needsAll: isKept);
+                exchange, Describe(entry, queue, reason), entry.Time, needsAll: isKept);
         if (arrival == Arrival.Done) { state.Change(queue.Counts).DeadLettered++; }
         else if (isKept || arrival is Arrival.Later or Arrival.Paused) { return arrival; }
         else { state.Change(queue.Counts).Dropped++; }
@@ -90,7 +91,7 @@ internal sealed class DeadLetters(QueueState state)
         if (state.Topology.Host(deleted.VirtualHost) is not { } host) { return; }
         var queue = new LiveQueue(deleted, new(), host);
         if (ExchangeOf(queue, entry.Fate) is not { } exchange || state.IsPaused(queue.Route)) { return; }
-        Message letter = Describe(Bodies.Copy(state, entry), queue, entry.Fate);
+        Message letter = Describe(entry, queue, entry.Fate);
         Arrival arrival = state.Publisher.ForwardWithinLimits(exchange, letter, entry.Time, needsAll: false);
         if (arrival is Arrival.Later or Arrival.Paused)
         {
@@ -167,8 +168,14 @@ internal sealed class DeadLetters(QueueState state)
         state.Has(FeatureLevel.DeadLetterLines) && queue.Settings.KeepsDeadLetters
         && ExchangeNameOf(queue, reason) is not null;
 
-    private Message Describe(Message message, LiveQueue queue, DeathReason reason)
+    private Message Describe(in Entry entry, LiveQueue queue, DeathReason reason)
     {
+        Message message = Bodies.Copy(state, entry);
+        if (queue.Settings.IsSqs && state.Has(FeatureLevel.AmazonQueueRules))
+        {
+            message = DeathHeaders.WithReceives(message, entry);
+        }
+
         Message letter = DeathHeaders.Add(message, queue.Definition.Name, NameOf(reason), state.Now);
         string? key = queue.Settings.DeadLetterKey;
         return letter with

@@ -3,6 +3,12 @@ namespace Quorate.Amqp.Machine;
 /// <summary>RabbitMQ's headers of a dead letter: <c>x-death</c>, and those of its first and last death.</summary>
 public static class DeathHeaders
 {
+    private const string Receives = "x-last-death-receives";
+
+    /// <summary>Returns how often a copy was received, including in the SQS queues in which it has died.</summary>
+    public static long ReceiveCount(Message message, in Entry entry) => entry.Deliveries
+        + (entry.IsDeadLetter ? Math.Clamp(message.Properties.Headers[Receives]?.Number ?? 0, 0, int.MaxValue) : 0);
+
     /// <summary>Returns the message with one more death, and without its TTL and its earlier route.</summary>
     /// <param name="message">The message, with the exchange and the routing key that brought it to the queue.</param>
     /// <param name="queue">The queue in which it dies.</param>
@@ -38,6 +44,12 @@ public static class DeathHeaders
             HiddenKeys = null,
         };
     }
+
+    internal static Message WithReceives(Message message, scoped in Entry entry) => message with
+    {
+        Properties = message.Properties.With(
+            message.Properties.Headers.With(Receives, FieldValue.Of(ReceiveCount(message, entry)))),
+    };
 
     internal static bool HasDiedIn(scoped in Message letter, string queue) =>
         letter.Properties.Headers["x-death"]?.Items().Exists(death => death.Table?["queue"]?.Text == queue) == true;

@@ -135,6 +135,7 @@ internal sealed class Dispatcher(QueueState state)
             HasDefaultTimeout = hasDefault,
         };
         state.Holdings.Add(taken);
+        LateReceipts.NoteTaken(state, taken);
         state.Put(taken.Receipt.Key, taken);
         if (deadline != 0) { state.AddTimer(deadline, TimerKind.Deadline, owner, channel, taken.Delivery); }
         state.Change(queue.Counts).Taken++;
@@ -143,12 +144,20 @@ internal sealed class Dispatcher(QueueState state)
         return taken;
     }
 
+    /// <summary>Resumes the last delivery of a ready message that was received with a deadline.</summary>
+    public void Resume(LiveQueue queue, in Entry ready, long deadline)
+    {
+        state.Backlog.Extract(queue, ready);
+        state.Change(queue.Counts).Taken++;
+        LateReceipts.NoteTaken(state, ready);
+        Hide(ready, deadline);
+    }
+
     /// <summary>Gives a taken message another deadline.</summary>
     public void Extend(in Entry taken, long deadline)
     {
         state.RemoveTimer(taken.Deadline, TimerKind.Deadline, taken.Owner, taken.Channel, taken.Delivery);
-        state.AddTimer(deadline, TimerKind.Deadline, taken.Owner, taken.Channel, taken.Delivery);
-        state.Put(taken.Receipt.Key, taken with { Deadline = deadline });
+        Hide(taken, deadline);
     }
 
     public void EndDeadline(Receipt receipt)
@@ -256,6 +265,12 @@ internal sealed class Dispatcher(QueueState state)
         return queue.Settings.IsQuorum && first is { } row ? QuorumOrder.Next(state, queue, row) : first;
     }
 
+    private void Hide(in Entry taken, long deadline)
+    {
+        state.AddTimer(deadline, TimerKind.Deadline, taken.Owner, taken.Channel, taken.Delivery);
+        state.Put(taken.Receipt.Key, taken with { Deadline = deadline });
+    }
+
     private void Wake(Consumer consumer)
     {
         if (consumer.Room <= 0) { return; }
@@ -300,6 +315,7 @@ internal sealed class Dispatcher(QueueState state)
     private LiveQueue? Untake(in Entry taken)
     {
         state.Store.Delete(taken.Receipt.Key);
+        LateReceipts.NoteUntaken(state, taken);
         if (taken.Deadline != 0 && !taken.HasDefaultTimeout)
         {
             state.RemoveTimer(taken.Deadline, TimerKind.Deadline, taken.Owner, taken.Channel, taken.Delivery);

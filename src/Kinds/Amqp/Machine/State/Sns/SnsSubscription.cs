@@ -14,6 +14,9 @@ public sealed class SnsSubscription(BindingDefinition binding)
     /// <summary>Its binding. The source is the topic, and the destination is the queue.</summary>
     public BindingDefinition Definition => binding;
 
+    /// <summary>The user that has created or last changed it; null without authentication.</summary>
+    public string? Author => binding.Route()?.Author;
+
     internal bool IsRaw { get; } = binding.Arguments["RawMessageDelivery"]?.Text == "true";
 
     internal bool HasFilter { get; } = binding.Arguments["FilterPolicy"] is not null;
@@ -36,6 +39,10 @@ public sealed class SnsSubscription(BindingDefinition binding)
 
     /// <summary>Returns an id as a UUID. Its halves are at the two ends, which have no fixed bits.</summary>
     public static string TextOf(long id) => SqsIds.TextOf(new((ulong)id >> 32 << 32, (ulong)id & uint.MaxValue));
+
+    /// <summary>Returns why a filter policy is invalid in any scope, or null.</summary>
+    public static string? FilterProblem(string policy) =>
+        FilterPolicy.Parse(policy, isOfBody: true, out string problem) is null ? problem : null;
 
     /// <summary>Returns a subscription of a topic by its id, or null.</summary>
     public static SnsSubscription? Find(IStoreReader view, string topic, long id) =>

@@ -89,11 +89,12 @@ public sealed record TopicMessage(ReadOnlyMemory<byte> Body, int Size)
     /// <summary>Returns the message as queues store it, with the notes of a message from SQS.</summary>
     /// <param name="topic">The topic's name.</param>
     /// <param name="id">The result of <see cref="IdOf"/>.</param>
+    /// <param name="origin">Its <see cref="TopicOrigin"/>, or empty.</param>
     /// <param name="envelope">The body of a notification; null for a raw delivery.</param>
-    internal byte[] Encode(string topic, string id, ByteWriter? envelope)
+    internal byte[] Encode(string topic, string id, string origin, ByteWriter? envelope)
     {
         var notes = new ByteWriter();
-        foreach (string text in (string[])[SharedId + id, Deduplication, Sender, Trace]) { notes.Text(text); }
+        foreach (string text in (string[])[SharedId + id + origin, Deduplication, Sender, Trace]) { notes.Text(text); }
         foreach ((string name, string type, byte[] value) in envelope is null ? Fields : [])
         {
             notes.Text(name);

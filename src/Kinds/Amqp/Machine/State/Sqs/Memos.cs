@@ -11,6 +11,18 @@ internal static class Memos
     /// <summary>Returns the key of a deduplication id. Neither text has a space.</summary>
     public static byte[] OfSend(long queue, string group, string id) => Key(queue, $"s{group} {id}");
 
+    /// <summary>Returns the key of a deduplication id in a queue. PurgeQueue makes the queue forget all ids.</summary>
+    public static byte[] OfSend(QueueState state, LiveQueue queue, string? group, string id)
+    {
+        string scope = new SqsAttributes(queue.Definition).ScopeOf(group);
+        (byte[] plain, long purge) = (OfSend(queue.Id, scope, id), queue.Counts.PurgedBefore);
+
+        // An id from after the purge has the plain key if it was stored before the feature level.
+        return purge == 0 || !state.Has(FeatureLevel.AmazonQueueRules) || Find(state.Store, plain)?[^1] > purge
+            ? plain
+            : Key(queue.Id, $"p{purge} {scope} {id}");
+    }
+
     public static byte[] OfReceive(long queue, string attempt) => Key(queue, $"r{attempt}");
 
     public static long[]? Find(IStoreReader store, byte[] key) => Rows.Find(store, key, Read);

@@ -38,7 +38,7 @@ internal sealed class FilterPolicy
         }
         catch (Exception e) when (e is FormatException or JsonException or InvalidOperationException)
         {
-            problem = e is FormatException ? e.Message : "It is not valid JSON.";
+            problem = e is FormatException ? e.Message : "failed to parse JSON.";
             return null;
         }
     }
@@ -48,7 +48,7 @@ internal sealed class FilterPolicy
 
     private static int Limited(int combinations) => combinations <= MaxCombinations
         ? combinations
-        : throw new FormatException($"Filter policy is too complex. It can have {MaxCombinations} combinations.");
+        : throw new FormatException("Filter policy is too complex");
 
     // Otherwise "$or" is an ordinary key.
     private static bool IsChoice(JsonProperty key) =>
@@ -65,7 +65,7 @@ internal sealed class FilterPolicy
 
         if (depth == 1 && json.GetPropertyCount() > MaxKeys)
         {
-            throw new FormatException($"Filter policy can not have more than {MaxKeys} keys.");
+            throw new FormatException($"Filter policy can not have more than {MaxKeys} keys");
         }
 
         (List<Clause> all, int combinations) = ([], 1);
@@ -107,7 +107,9 @@ internal sealed class FilterPolicy
 
         if (key.Value.ValueKind != JsonValueKind.Array || key.Value.GetArrayLength() == 0)
         {
-            throw new FormatException($"\"{path}\" must be an object or an array that is not empty.");
+            throw new FormatException(key.Value.ValueKind == JsonValueKind.Array
+                ? "Empty arrays are not allowed"
+                : $"\"{key.Name}\" must be an object or an array");
         }
 
         int combinations = Limited(depth * key.Value.GetArrayLength());

@@ -58,7 +58,7 @@ internal sealed class FilterTerms
 
     private static JsonProperty Only(JsonElement term) => term.GetPropertyCount() == 1
         ? term.EnumerateObject().First()
-        : throw new FormatException("A match expression must have exactly one key.");
+        : throw new FormatException("Only one key allowed in match expression");
 
     private static JsonElement[] Listed(JsonElement operand) =>
         operand.ValueKind == JsonValueKind.Array ? [.. operand.EnumerateArray()] : [operand];
@@ -73,7 +73,7 @@ internal sealed class FilterTerms
         JsonValueKind.True => new(JsonTokenType.True),
         JsonValueKind.False => new(JsonTokenType.False),
         JsonValueKind.Null => new(JsonTokenType.Null),
-        _ => throw new FormatException("Match value must be String, number, true, false, or null."),
+        _ => throw new FormatException("Match value must be String, number, true, false, or null"),
     };
 
     private static Predicate<FilterValue> Numeric(JsonElement operand)
@@ -85,14 +85,38 @@ internal sealed class FilterTerms
             [{ Text: "<" or "<=" } sign, { Number: double high }] => (double.NegativeInfinity, Bound(sign, high)),
             [{ Text: ">" or ">=" } above, { Number: double low }, { Text: "<" or "<=" } below, { Number: double high }]
                 when low < high => (Bound(above, low), Bound(below, high)),
-            _ => throw new FormatException(
-                """The operator numeric needs a comparison such as ["=", 1], or a range such as [">", 0, "<=", 5]."""),
+            _ => throw new FormatException(NumericProblem(Listed(operand))),
         };
         return value => value.Number >= min && value.Number <= max;
 
         static double Bound(FilterValue sign, double number) =>
             sign.Text == ">" ? Math.BitIncrement(number) : sign.Text == "<" ? Math.BitDecrement(number) : number;
     }
+
+    // Amazon names the first token that does not fit.
+    private static string NumericProblem(JsonElement[] tokens) => Array.ConvertAll(tokens, ValueOf) switch
+    {
+        [] => "Invalid member in numeric match: ]",
+        [{ Text: null }, ..] => $"Invalid member in numeric match: {tokens[0]}",
+        [{ Text: not ("=" or "<" or "<=" or ">" or ">=") }, ..] => $"Unrecognized numeric range operator: {tokens[0]}",
+        [_] or [_, { Number: null }, ..] =>
+            $"Value of {(tokens[0].ValueEquals("=") ? "equals" : tokens[0])} must be numeric",
+        [{ Text: "=" or "<" or "<=" }, ..] => "Too many elements in numeric expression",
+        [_, _, { Text: null }, ..] => $"Bad value in numeric range: {tokens[2]}",
+        [_, _, { Text: not ("<" or "<=") }, ..] => $"Bad numeric range operator: {tokens[2]}",
+        [_, _, _] or [_, _, _, { Number: null }, ..] => $"Value of {tokens[2]} must be numeric",
+        [_, _, _, _] => "Bottom must be less than top",
+        _ => "Too many terms in numeric range expression",
+    };
+
+    private static string RangeProblem(string range) => range.Split('/', 3) switch
+    {
+        not [_, _] => "Malformed CIDR, one '/' required",
+        [_, var bits] when bits.Length == 0 || !bits.All(char.IsAsciiDigit) =>
+            "Malformed CIDR, mask bits must be an integer",
+        [var address, _] when AddressRange.Parse($"{address}/0") is null => $"Nonstandard IP address: {address}",
+        _ => "Malformed CIDR, mask bits must not exceed the length of the address",
+    };
 
     // Returns the texts around the asterisks.
     private static List<string> PiecesOf(string pattern)
@@ -140,13 +164,13 @@ internal sealed class FilterTerms
         return (name, operand.ValueKind) switch
         {
             ("exists", JsonValueKind.True) => static value => value is { Type: not JsonTokenType.Null, Text: not "" },
-            ("exists", _) => throw new FormatException("The operator exists needs true or false."),
+            ("exists", _) => throw new FormatException("exists match pattern must be either true or false."),
             ("numeric", _) => Numeric(operand),
             ("anything-but", _) => AnythingBut(operand),
             _ when !IsOperator(name) =>
-                throw new FormatException($"Unrecognized match type {name[..Math.Min(name.Length, 100)]}."),
+                throw new FormatException($"Unrecognized match type {name[..Math.Min(name.Length, 100)]}"),
             (_, JsonValueKind.String) => TestOf(name, operand.GetString()!),
-            _ => throw new FormatException($"The operator {name} needs a string."),
+            _ => throw new FormatException($"{(name == "cidr" ? "prefix" : name)} match pattern must be a string"),
         };
     }
 
@@ -160,8 +184,7 @@ internal sealed class FilterTerms
         if (name == "cidr")
         {
             _steps += AddressSteps;
-            AddressRange range = AddressRange.Parse(operand)
-                ?? throw new FormatException("The operator cidr needs a range such as 10.0.0.0/24.");
+            AddressRange range = AddressRange.Parse(operand) ?? throw new FormatException(RangeProblem(operand));
             return value => value.Text is { } text && range.Contains(text);
         }
 
@@ -178,6 +201,11 @@ internal sealed class FilterTerms
             List<Predicate<FilterValue>> tests = [];
             foreach (JsonElement pattern in patterns) { tests.Add(TestOf(inner.Name, pattern)); }
             return value => !Passes(tests, value);
+        }
+
+        if (operand.ValueKind == JsonValueKind.Object && !IsOfText(Only(operand).Name))
+        {
+            throw new FormatException($"Unsupported anything-but pattern: {Only(operand).Name}");
         }
 
         JsonElement[] listed = Listed(operand);
