@@ -143,6 +143,7 @@ internal sealed class DeadLetters(QueueState state)
             message = message with { Exchange = exchange.Data.Span, RoutingKey = key.Data.Span };
         }
 
+        if (state.Has(FeatureLevel.AmazonQueueRules)) { message = DeathHeaders.WithoutReceives(message); }
         state.Backlog.Remove(queue, entry);
         state.Publisher.Forward(target, message with { Visited = null }, state.Now);
         state.Backlog.Drop(entry);

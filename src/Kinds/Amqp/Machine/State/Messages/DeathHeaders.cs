@@ -7,7 +7,7 @@ public static class DeathHeaders
 
     /// <summary>Returns how often a copy was received, including in the SQS queues in which it has died.</summary>
     public static long ReceiveCount(Message message, in Entry entry) => entry.Deliveries
-        + (entry.IsDeadLetter ? Math.Clamp(message.Properties.Headers[Receives]?.Number ?? 0, 0, int.MaxValue) : 0);
+        + (message.HasDied ? Math.Clamp(message.Properties.Headers[Receives]?.Number ?? 0, 0, int.MaxValue) : 0);
 
     /// <summary>Returns the message with one more death, and without its TTL and its earlier route.</summary>
     /// <param name="message">The message, with the exchange and the routing key that brought it to the queue.</param>
@@ -50,6 +50,10 @@ public static class DeathHeaders
         Properties = message.Properties.With(
             message.Properties.Headers.With(Receives, FieldValue.Of(ReceiveCount(message, entry)))),
     };
+
+    internal static Message WithoutReceives(Message message) => message.Properties.Headers[Receives] is null
+        ? message
+        : message with { Properties = message.Properties.With(message.Properties.Headers.Without(Receives)) };
 
     internal static bool HasDiedIn(scoped in Message letter, string queue) =>
         letter.Properties.Headers["x-death"]?.Items().Exists(death => death.Table?["queue"]?.Text == queue) == true;
