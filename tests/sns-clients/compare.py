@@ -54,6 +54,10 @@ class Side:
     def note(self, name, value):
         if isinstance(value, str) and value.startswith("{") and name.endswith(("Body", "/Policy")):
             value = json.loads(value)
+        elif name.endswith("/EffectiveDeliveryPolicy"):
+            value = next(iter(json.loads(value)))
+        elif name.endswith("URL"):
+            value = re.sub(r"^http://127\.0\.0\.1:\d+", "", value)
         if isinstance(value, dict | list):
             for key, inner in value.items() if isinstance(value, dict) else enumerate(value):
                 self.note(f"{name}/{key}", inner)

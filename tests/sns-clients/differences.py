@@ -30,6 +30,10 @@ DIFFERENCES = {
     },
     "Guide, Filter policy constraints: a policy can have the keyword null.": both("null", "null"),
     "Guide, IP address matching: SNS has the operator cidr.": both("cidr", "ip"),
+    "LocalStack has recorded these attributes at Amazon.": {
+        "subscription/Attributes/SubscriptionPrincipal": "arn:aws:iam::000000000000:user/anonymous",
+        "topic/Attributes/EffectiveDeliveryPolicy": "http",
+    },
 
     # These two reasons are from memory, and have not been checked against the Guide.
     "SNS has these newer operators, which moto refuses or does not match here.":
@@ -47,9 +51,11 @@ DIFFERENCES = {
     # Quorate lacks a feature of Amazon, as docs/protocols/sns.md says.
     "API, Subscribe: Amazon has further protocols.": {"subscribe email": INVALID},
     "API, CreateTopic, KmsMasterKeyId: it names a key of KMS.": {"set KmsMasterKeyId": INVALID},
-    "API, CreateTopic, DeliveryPolicy: it applies to HTTP endpoints.":
-        {"topic/Attributes/DeliveryPolicy": None, "topic/Attributes/EffectiveDeliveryPolicy": None},
+    "API, CreateTopic, DeliveryPolicy: it applies to HTTP endpoints.": {"topic/Attributes/DeliveryPolicy": None},
     "API, GetTopicAttributes, SignatureVersion: Amazon signs notifications. Their URLs lead to Amazon's servers.": {
-        f"wrapped/0/Body/{name}": None for name in ("Signature", "SignatureVersion", "SigningCertURL", "UnsubscribeURL")
+        "wrapped/0/Body/Signature": "dW5zaWduZWQ=", "wrapped/0/Body/SignatureVersion": "1",
+        "wrapped/0/Body/SigningCertURL": "/SimpleNotificationService-unsigned.pem",
+        "wrapped/0/Body/UnsubscribeURL":
+            "/?Action=Unsubscribe&SubscriptionArn=arn:aws:sns:us-east-1:000000000000:messages:*",
     },
 }

@@ -77,7 +77,12 @@ public sealed class SqsClientTests(SqsCluster queues) : IClassFixture<SqsCluster
         using AmazonSQSClient observer = Connect(queues.Ports[(queues.Cluster.Servers.IndexOf(victim) + 1) % 3]);
         var create = new CreateQueueRequest($"{name}.fifo")
         {
-            Attributes = new() { ["FifoQueue"] = "true", ["ContentBasedDeduplication"] = "true" },
+            Attributes = new()
+            {
+                ["FifoQueue"] = "true",
+                ["ContentBasedDeduplication"] = "true",
+                ["VisibilityTimeout"] = "3600", // A receipt must outlast the failover.
+            },
         };
         string url = (await observer.CreateQueueAsync(create, Stop)).QueueUrl;
 
