@@ -201,13 +201,14 @@ public sealed class ModelTests
             }
         }
 
-        // A group with blocked messages has either one ready message, or some that are taken.
-        foreach (IEnumerable<(EntryPlace Place, Entry, bool)> group in all
+        // A group with blocked messages has one ready message or some that are taken. A ready one precedes those.
+        foreach (IEnumerable<(EntryPlace Place, Entry Entry, bool)> group in all
             .Where(static one => one.Entry.Group is not null).GroupBy(static one => (one.Entry.Queue, one.Entry.Group)))
         {
-            int ready = group.Count(static one => one.Place == EntryPlace.Ready);
-            int open = ready + (group.Any(static one => one.Place == EntryPlace.Taken) ? 1 : 0);
-            Assert.InRange(open, group.Any(static one => one.Place == EntryPlace.Blocked) ? 1 : 0, 1);
+            ILookup<EntryPlace, long> at = group.ToLookup(static one => one.Place, static one => one.Entry.Position);
+            bool needsReady = at.Contains(EntryPlace.Blocked) && !at.Contains(EntryPlace.Taken);
+            Assert.InRange(at[EntryPlace.Ready].Count(), needsReady ? 1 : 0, 1);
+            Assert.DoesNotContain(at[EntryPlace.Ready], ready => at[EntryPlace.Taken].Any(taken => taken < ready));
         }
     }
 

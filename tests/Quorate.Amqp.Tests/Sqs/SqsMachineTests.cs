@@ -212,6 +212,51 @@ public sealed class SqsMachineTests
         Assert.Equal("a b c d x", _queues.Bodies(Receive("q")));
     }
 
+    [Fact]
+    public void A_group_gives_out_only_its_front_whichever_messages_return()
+    {
+        (var random, List<Receipt> receipts) = (new Prng(11), [default]);
+        Create("q", Fifo);
+        for (int round = 0; round < 1000; round++)
+        {
+            Receipt receipt = receipts[^(1 + random.Below(Math.Min(6, receipts.Count)))];
+            switch (random.Below(40))
+            {
+                case < 9: Send("q", "a", $"{random.Below(2)}", $"{round}"); break;
+                case < 20: Take(1 + random.Below(5), seconds: 3 * random.Below(4)); break;
+                case < 28: _queues.Run(batch => batch.ChangeDeadline("q", receipt, 4000 * random.Below(2))); break;
+                case < 36: _queues.Run(batch => batch.DeleteReceived("q", receipt)); break;
+                case < 39: _queues.Pass(2000); break;
+                default: _queues.Run(batch => batch.Purge("q", includesHidden: random.Chance(1, 2))); break;
+            }
+        }
+
+        _queues.Pass(10_000);
+        for (long left = _queues.Counts("q").Ready; left > 0; left--)
+        {
+            Receipt last = Assert.Single(Take(most: 1, seconds: 1)).Receipt;
+            _queues.Run(batch => batch.DeleteReceived("q", last));
+        }
+
+        Assert.DoesNotContain(
+            _queues.Store.Records, static row => (RowKind)row.Key[0] is RowKind.Group or RowKind.LateReceipt);
+
+        List<Entry> Take(int most, int seconds)
+        {
+            Entry[] before = [.. QueueQueries.AllEntries(_queues.Store).Select(static one => one.Entry)];
+            List<Entry> taken = ReceiptOperations.Received(_queues.Run(to => to.ReceiveMessages("q", most, seconds)));
+            foreach (IGrouping<string?, Entry> group in before.OrderBy(one => one.Position).GroupBy(one => one.Group))
+            {
+                long[] all = [.. group.Select(static one => one.Position)];
+                long[] got = [.. taken.Select(static one => one.Position).Intersect(all)];
+                Assert.Equal(all[..got.Length], got);
+            }
+
+            receipts.AddRange(taken.Select(static one => one.Receipt));
+            return taken;
+        }
+    }
+
     [Theory]
     [InlineData(FeatureLevel.FifthRelease, FeatureLevel.FifthRelease, "")]
     [InlineData(FeatureLevel.AmazonQueueRules, FeatureLevel.AmazonQueueRules, "second")]
