@@ -35,6 +35,17 @@ public sealed class SqsAttributeTests : IDisposable
         Assert.Equal("false", Get(Name));
     }
 
+    [Fact]
+    public void Managed_encryption_is_the_default_in_a_cluster_that_encrypts()
+    {
+        const string Name = "SqsManagedSseEnabled";
+        _door.RequiresEncryption = true;
+        Create("DelaySeconds", "0");
+        Assert.Equal(("true", 200), (Get(Name), Create(Name, "true")));
+        Call("SetQueueAttributes", $"{{'QueueUrl':'q','Attributes':{{'{Name}':'false'}}}}");
+        Assert.Equal(("false", 400), (Get(Name), Create(Name, "true")));
+    }
+
     private int Create(string name, string value) => Call(
         "CreateQueue",
         $"{{'QueueName':'q','Attributes':{{'{name}':'{value.Replace("'", "\\'", StringComparison.Ordinal)}'}}}}")

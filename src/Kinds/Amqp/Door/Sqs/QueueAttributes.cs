@@ -115,6 +115,8 @@ internal static class QueueAttributes
 
             // The queue may have been restored into a cluster that does not encrypt.
             ("SqsManagedSseEnabled", _) when !call.Session.Keyspace.Node.RequiresEncryption => "false",
+            ("SqsManagedSseEnabled", _) when !new SqsAttributes(queue).IsSet(name)
+                && call.Session.Keyspace.Node.Level >= FeatureLevel.AmazonQueueRules => "true",
             _ => stored,
         };
 

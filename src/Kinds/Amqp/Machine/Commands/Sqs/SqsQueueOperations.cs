@@ -45,7 +45,12 @@ public static class SqsQueueOperations
 
         OpResult? refusal = Guards.FindQueue(state, name, creates ? Need.Any : Need.Manage, out LiveQueue queue);
         if (refusal is { } failure && !(creates && failure.Code == ReplyCode.NotFound)) { return failure; }
-        if (creates && refusal is null) { return Compare(new(queue.Definition), Compared(state, changes)); }
+        if (creates && refusal is null)
+        {
+            var current = new SqsAttributes(queue.Definition);
+            bool takesEither = state.Has(FeatureLevel.AmazonQueueRules) && !current.IsSet(SqsAttributes.Encryption);
+            return Compare(current, Compared(state, takesEither ? changes.Without(SqsAttributes.Encryption) : changes));
+        }
 
         QueueDefinition old = !creates ? queue.Definition : new(
             0, state.Host.Name, name, Traits.Durable, 0, state.Now, default,

@@ -20,6 +20,9 @@ public sealed class SqsAttributes(QueueDefinition queue)
     /// <summary>After the name of a redrive policy, it names that policy's ARNs as the client wrote them.</summary>
     public const string Arns = ".Arns";
 
+    /// <summary>Unless a client has set it, the door reports whether the cluster encrypts at rest.</summary>
+    public const string Encryption = "SqsManagedSseEnabled";
+
     internal const string Retention = "MessageRetentionPeriod";
 
     private const string AttributesField = "x-sqs-attributes";
@@ -27,7 +30,7 @@ public sealed class SqsAttributes(QueueDefinition queue)
 
     private static readonly FieldTable Defaults = Table(
         ("VisibilityTimeout", "30"), ("MaximumMessageSize", "1048576"), ("DelaySeconds", "0"),
-        ("ReceiveMessageWaitTimeSeconds", "0"), ("SqsManagedSseEnabled", "false"));
+        ("ReceiveMessageWaitTimeSeconds", "0"), (Encryption, "false"));
 
     private static readonly FieldTable FifoDefaults = Table(
         ("ContentBasedDeduplication", "false"), ("DeduplicationScope", "queue"), ("FifoThroughputLimit", "perQueue"));
@@ -67,7 +70,7 @@ public sealed class SqsAttributes(QueueDefinition queue)
     }
 
     /// <summary>True if an SQS client has set the attribute.</summary>
-    internal bool IsSet(string name) => _stored[name] is not null;
+    public bool IsSet(string name) => _stored[name] is not null;
 
     /// <summary>Returns the group within which a FIFO queue deduplicates a message; empty for all groups.</summary>
     internal string ScopeOf(string? group) => this["DeduplicationScope"] == "messageGroup" ? group ?? "" : "";
