@@ -26,6 +26,9 @@ public static partial class FeatureLevel
     /// </summary>
     public const int RejectionDeadLetters = SixthRelease;
 
+    /// <summary>Receipts, FIFO groups, purges and dead letters of SQS follow Amazon's rules more closely.</summary>
+    public const int AmazonQueueRules = SixthRelease;
+
     /// <summary>A Kafka consumer of <c>/v1/messages</c> can choose its session timeout.</summary>
     public const int CustomSessionTimeouts = SixthRelease;
 
