@@ -24,7 +24,7 @@ internal sealed class LoadStatistics
     private int _lastGapId;
     private int _writesInFlight;
 
-    // True if a write is among the waiting requests. A successful read then does not end the gap.
+    // True if a write has waited during the current gap. A successful read then does not end the gap.
     private bool _gapHasWrite;
     private long _waitingSince = -1; // The time since which requests have waited without any success, or -1.
 

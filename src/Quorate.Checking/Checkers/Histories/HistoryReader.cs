@@ -10,8 +10,8 @@ namespace Quorate.Checking.Checkers;
 public static class HistoryReader
 {
     /// <summary>
-    /// The maximum length of a line: 16 MiB, far above any real operation. Without this limit, a file without line
-    /// breaks would exhaust memory.
+    /// The reader fails once it has buffered more than 16 MiB without a line break, which is far above any real
+    /// operation. Without this limit, a file without line breaks would exhaust memory.
     /// </summary>
     public const int MaxLineBytes = 16 * 1024 * 1024;
 
