@@ -85,6 +85,17 @@ public sealed class SentinelTests
     }
 
     [Fact]
+    public async Task A_Sentinel_that_nobody_has_asked_reports_a_failover_right_after_the_subscription()
+    {
+        RespClient client = Connect(0);
+        await client.Do("SUBSCRIBE +switch-master");
+        _cluster.Members[1].IsDead = true;
+        _cluster.Shards[0].OtherLeader = new(3);
+        client.Session.Sentinel.Tick();
+        Assert.Contains("mymaster host2 6379 host3 6379", await client.Do("PING"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Node_redis_hears_of_a_new_leader_while_the_old_one_is_still_connected()
     {
         RespClient client = Connect(0);

@@ -53,7 +53,8 @@ internal sealed class SessionSubscriptions(RedisSession session)
             return;
         }
 
-        HoldUntilRegistered();
+        if (session.IsSentinel) { Hold(); }
+        else { HoldUntilRegistered(); }
         for (int i = 1; i < words.Count; i++)
         {
             string name = Encoding.Latin1.GetString(words[i]);
@@ -96,7 +97,10 @@ internal sealed class SessionSubscriptions(RedisSession session)
     {
         IsRegistering = false;
         BeginToListen();
-        while (!await _keyspace.Subscriptions.RegisterAsync().ConfigureAwait(false) && HasAny)
+
+        // A Sentinel announces only changes, so it must know the present master before the client relies on it.
+        if (session.IsSentinel) { await session.Sentinel.ReadAsync().ConfigureAwait(false); }
+        while (!session.IsSentinel && !await _keyspace.Subscriptions.RegisterAsync().ConfigureAwait(false) && HasAny)
         {
             await _keyspace.Scheduler.DelayAsync(SubscriptionRegistry.RetryDelay).ConfigureAwait(false);
             session.Gone.ThrowIfCancellationRequested();
@@ -197,7 +201,11 @@ internal sealed class SessionSubscriptions(RedisSession session)
 
     private void HoldUntilRegistered()
     {
-        if (!_keyspace.Members.AreOneRedis || session.IsSentinel) { return; }
+        if (_keyspace.Members.AreOneRedis && !session.IsSentinel) { Hold(); }
+    }
+
+    private void Hold()
+    {
         session.Output.Hold();
         IsRegistering = true;
     }
