@@ -40,6 +40,19 @@ public sealed class ClosedClientTests
     }
 
     [Theory]
+    [InlineData("AUTH app secret")]
+    [InlineData("HELLO 3 AUTH app secret")]
+    [InlineData("INFO memory")]
+    [InlineData("CLIENT KILL USER app")]
+    public async Task A_close_does_not_cancel_a_login_or_another_read_before_a_write(string first)
+    {
+        Assert.Equal("+OK", await _observer.Do("ACL SETUSER app on >secret ~* +@all"));
+        _node[0].CancelsReads = true;
+        await SendAndCloseAsync(first, "SET later 1");
+        Assert.Equal(":1", await _observer.Do("EXISTS later"));
+    }
+
+    [Theory]
     [InlineData("BRPOP a 0")]
     [InlineData("BLMOVE a b LEFT LEFT 0")]
     public async Task A_pop_that_has_to_wait_ends_the_session(string pop)

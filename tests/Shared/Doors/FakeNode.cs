@@ -86,6 +86,9 @@ internal sealed class FakeNode : INodeClient
     /// <summary>Is called before each linearizable read takes its view.</summary>
     public Action? BeforeLinearizableRead { get; set; }
 
+    /// <summary>True if a read with a cancelled token fails, as it does when it has to wait for a quorum.</summary>
+    public bool CancelsReads { get; set; }
+
     public bool IsCatchingUp { get; set; }
 
     public bool HasLeader { get; set; } = true;
@@ -231,6 +234,7 @@ internal sealed class FakeNode : INodeClient
         ShardId shard, ReadLevel level, CancellationToken cancellationToken = default)
     {
         if (LedgerOf(shard) is { } ledger) { return ledger.ReadAsync(Shard, level, cancellationToken); }
+        if (CancelsReads) { cancellationToken.ThrowIfCancellationRequested(); }
         LastLevel = level;
         Levels?.Enqueue(level);
         if (level == ReadLevel.Linearizable) { BeforeLinearizableRead?.Invoke(); }

@@ -76,7 +76,7 @@ internal sealed class SessionAccess(RedisSession session)
                 return false;
             }
 
-            ReadResult read = await _keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Gone)
+            ReadResult read = await _keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Stops)
                 .ConfigureAwait(false);
             if (read.View is not { } view)
             {
@@ -103,7 +103,7 @@ internal sealed class SessionAccess(RedisSession session)
             try
             {
                 user = await AuditedCommands.WatchLoginAsync(
-                    session, asked, login.TryAsync(_keyspace.Name, words[password].ToArray(), session.Gone))
+                    session, asked, login.TryAsync(_keyspace.Name, words[password].ToArray(), session.Stops))
                     .ConfigureAwait(false);
             }
             catch (PasswordsBusyException)
@@ -133,7 +133,7 @@ internal sealed class SessionAccess(RedisSession session)
     {
         while (_keyspace.TryFind(out ShardId shard, out _))
         {
-            ReadResult read = await _keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Gone)
+            ReadResult read = await _keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Stops)
                 .ConfigureAwait(false);
             if (read.View is not { } view) { return false; }
             AccessUser? user;
@@ -153,7 +153,7 @@ internal sealed class SessionAccess(RedisSession session)
     public async ValueTask<bool> TryVouchAsync(string qualifiedName)
     {
         if (!_keyspace.TryFind(out ShardId shard, out _)) { return false; }
-        ReadResult read = await _keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Gone)
+        ReadResult read = await _keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Stops)
             .ConfigureAwait(false);
         using IReadView? view = read.View;
         if (view is null) { return false; }

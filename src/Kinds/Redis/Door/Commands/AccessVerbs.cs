@@ -31,7 +31,8 @@ internal static class AccessVerbs
             if (!Ascii.EqualsIgnoreCase(words[i - 1], "USER"u8)) { continue; }
             string name = Encoding.Latin1.GetString(words[i]);
             if (!session.Keyspace.TryFind(out ShardId shard, out _)) { return true; }
-            ReadResult read = await session.Keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Gone).ConfigureAwait(false);
+            ReadResult read = await session.Keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Stops)
+                .ConfigureAwait(false);
             if (read.View is not { } view) { return true; }
             using (view)
             {

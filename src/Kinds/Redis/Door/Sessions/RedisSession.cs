@@ -107,7 +107,7 @@ internal sealed class RedisSession
     /// <summary>The address that it came to.</summary>
     public string LocalAddress { get; }
 
-    /// <summary>Cancelled when nobody waits for answers any more.</summary>
+    /// <summary>Cancelled when the client has closed. Only waits without a bound may end on it.</summary>
     public CancellationToken Gone { get; }
 
     /// <summary>True if more input has arrived behind the command that the session takes next.</summary>

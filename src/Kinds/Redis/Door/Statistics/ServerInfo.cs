@@ -136,7 +136,8 @@ internal static class ServerInfo
         int scripts = 0;
         MemoryLimit? limit = null;
         if (session.Keyspace.TryFind(out ShardId shard, out _) &&
-            (await session.Keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Gone).ConfigureAwait(false)).View is { } view)
+            (await session.Keyspace.Node.ReadAsync(shard, ReadLevel.Linearizable, session.Stops)
+                .ConfigureAwait(false)).View is { } view)
         {
             using (view)
             {
