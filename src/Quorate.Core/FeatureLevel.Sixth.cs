@@ -14,6 +14,20 @@ public static partial class FeatureLevel
     /// <summary>The locks of a part can be stored as hashes.</summary>
     public const int PackedLocks = SixthRelease;
 
+    // DynamoDB and S3.
+
+    /// <summary>The keys of a global index can have several attributes.</summary>
+    public const int CompositeKeys = SixthRelease;
+
+    /// <summary>A bucket stores its region.</summary>
+    public const int BucketRegions = SixthRelease;
+
+    /// <summary>Deleting a key that does not exist is an event, and fails if it has a condition.</summary>
+    public const int MissingKeyDeletes = SixthRelease;
+
+    /// <summary>An object from a multipart upload that names no checksum has CRC64NVME.</summary>
+    public const int DefaultChecksums = SixthRelease;
+
     // Queues and Kafka.
 
     /// <summary>A consumer of <c>/v1/messages</c> gets a redelivered message alone.</summary>

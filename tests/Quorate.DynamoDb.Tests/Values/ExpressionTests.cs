@@ -1,8 +1,9 @@
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Expressions;
+using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
-using Xunit;
 using static Quorate.DynamoDb.Tests.Values.Samples;
+using Xunit;
 
 namespace Quorate.DynamoDb.Tests.Values;
 
@@ -125,7 +126,7 @@ public sealed class ExpressionTests
         AssertInvalid("does not match schema type", () => Bind("p = :1"));
 
         static KeyCondition Bind(string text) =>
-            Parse("KeyCondition", text).BindKey("p", AttributeType.S, "c", AttributeType.N);
+            Parse("KeyCondition", text).BindKey(new(new KeyElement("p", AttributeType.S), new("c", AttributeType.N)));
     }
 
     [Fact]

@@ -45,7 +45,7 @@ internal static partial class PlantedBugs
             + "{ state.Bodies.Release(source.Content); state.Bodies.Share(source.Content); } ContentRef content ="),
         new("s3-a-copy-relies-on-the-lookup-of-the-door", 0,
             new Edit("Copies.Share", "= FindSource(call);", "= FindSource(call); CheckConditions(call, source);"),
-            new Edit("Copies.Share", "ConditionHeaders.OfSource(call.Request)", "default")),
+            new Edit("Copies.Share", "ConditionHeaders.OfSource(call.Exchange)", "default")),
         new("s3-no-leader-means-no-such-key", 0, "S3Exchange.RefreshViewAsync",
             "?? throw", "?? throw new S3Exception(S3Error.NoSuchKey) ??"),
         new("s3-the-door-judges-conditions", 0, "ObjectWrites.StoreAsync",

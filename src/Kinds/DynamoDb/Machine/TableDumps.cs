@@ -63,6 +63,7 @@ internal sealed class TableDumps(ISlotLayout slots) : DumpContent
     public override int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         TableRows.KindOf(key) switch
         {
+            RowKind.Table when Fields.Whole(value, TableDefinition.Read).HasCompositeKeys => FeatureLevel.CompositeKeys,
             RowKind.Table when Fields.Whole(value, TableDefinition.Read).Stream is { IsDated: true } =>
                 FeatureLevel.DatedStreams,
             RowKind.Table when value is [TableDefinition.RetiredFormat, ..] => FeatureLevel.TableSettings,

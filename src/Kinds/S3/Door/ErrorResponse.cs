@@ -10,7 +10,11 @@ namespace Quorate.S3.Door;
 /// <summary>Turns failures into the protocol's error responses.</summary>
 internal static class ErrorResponse
 {
+    /// <summary>The value of <c>x-amz-id-2</c> and HostId, which clients expect but do not interpret.</summary>
+    public const string HostId = "UXVvcmF0ZQ==";
+
     private const string ContentType = "application/xml";
+    private const int MaxReasonLength = 1024;
 
     /// <summary>Returns the client's error, or null for a bug and for a connection that has ended.</summary>
     public static S3Exception? Translate(Exception failure) => failure switch
@@ -30,7 +34,18 @@ internal static class ErrorResponse
         exchange.Response.Clear();
         foreach ((string name, string value) in failure.Headers) { exchange.Response.Header(name, value); }
         failure = Addressing.Explain(exchange, failure);
-        string document = Document(failure.With("Resource", exchange.Request.RawPath).With("RequestId", exchange.Id));
+        if (failure is { Wording: { } wording, Message: var reason } && wording != reason)
+        {
+            exchange.Response.Header("x-quorate-reason", reason.AsSpan(0, Math.Min(reason.Length, MaxReasonLength)));
+        }
+
+        if (failure.Error.Subject == ErrorSubject.Marker) { exchange.Response.Header("Allow", "DELETE"); }
+        foreach ((string name, string? value) in SubjectOf(exchange, failure.Error.Subject))
+        {
+            if (value is not null && !failure.Details.Exists(one => one.Name == name)) { failure.With(name, value); }
+        }
+
+        string document = Document(failure.With("RequestId", exchange.Id).With("HostId", HostId));
         return exchange.Response.SendAsync(failure.Error.Status, Encoding.UTF8.GetBytes(document), ContentType);
     }
 
@@ -42,6 +57,16 @@ internal static class ErrorResponse
             $"HTTP/1.1 503 Service Unavailable\r\nContent-Type: {ContentType}\r\nContent-Length: {document.Length}\r\n"
             + $"Retry-After: 1\r\nConnection: close\r\n\r\n{document}");
     }
+
+    private static (string Name, string? Value)[] SubjectOf(S3Exchange exchange, ErrorSubject subject) => subject switch
+    {
+        ErrorSubject.Bucket => [("BucketName", exchange.Bucket)],
+        ErrorSubject.Key => [("Key", exchange.Key)],
+        ErrorSubject.Version => [("Key", exchange.Key), ("VersionId", exchange.Query("versionId"))],
+        ErrorSubject.Upload => [("UploadId", exchange.Query("uploadId"))],
+        ErrorSubject.Marker => [("Method", exchange.Method), ("ResourceType", "DeleteMarker")],
+        _ => [],
+    };
 
     private static S3Error ErrorOf(HttpFault fault) => fault switch
     {
@@ -56,7 +81,8 @@ internal static class ErrorResponse
     private static string Document(S3Exception failure)
     {
         var text = new StringBuilder("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Error>");
-        (string, string)[] elements = [("Code", failure.Error.Code), ("Message", failure.Message), .. failure.Details];
+        (string, string)[] elements =
+            [("Code", failure.Error.Code), ("Message", failure.Wording ?? failure.Message), .. failure.Details];
         foreach ((string name, string value) in elements)
         {
             text.Append('<').Append(name).Append('>');

@@ -24,6 +24,8 @@ internal sealed class RequestBody : IDisposable
     private readonly CancellationToken _gone;
     private Digests? _digests;
     private Hasher? _sha256;
+    private Hasher? _extra;
+    private ChecksumMethod? _stored;
     private byte[] _whole = [];
     private long _read;
     private long _progress;
@@ -56,11 +58,14 @@ internal sealed class RequestBody : IDisposable
     /// <summary>The checksum of a body that was read to its end. It is null without an algorithm.</summary>
     public Checksum? Checksum => Verified.Checksum;
 
+    /// <summary>The checksum to store with a body that was read to its end, or null.</summary>
+    public Checksum? StoredChecksum { get; private set; }
+
     private Digests Verified =>
         _isVerified ? _digests! : throw new InvalidOperationException("The body was not read to its end.");
 
-    /// <summary>Computes this checksum unless the client has declared one. It must precede the first read.</summary>
-    public void Compute(ChecksumMethod? algorithm) => _claims.Algorithm ??= algorithm;
+    /// <summary>Chooses the <see cref="StoredChecksum"/>. It must precede the first read.</summary>
+    public void Compute(ChecksumMethod algorithm) => _stored = algorithm;
 
     /// <summary>Declares that the checksum headers describe an object, and not this body.</summary>
     public void IgnoreChecksumHeaders() => _claims.ForgetChecksum();
@@ -77,6 +82,7 @@ internal sealed class RequestBody : IDisposable
         taken.CopyTo(buffer.Span);
         _digests!.Append(taken);
         _sha256?.Append(taken);
+        _extra?.Append(taken);
         _source.Consume(count);
         _read += count;
 
@@ -120,6 +126,7 @@ internal sealed class RequestBody : IDisposable
     {
         _digests?.Dispose();
         _sha256?.Dispose();
+        _extra?.Dispose();
         (_source as AwsChunkedSource)?.Dispose();
         _memory.Requests.NoteProgress();
         Replace([]);
@@ -138,6 +145,7 @@ internal sealed class RequestBody : IDisposable
         {
             Beginning?.Invoke();
             _digests = new Digests(Algorithm);
+            if (_stored != Algorithm) { _extra = _stored?.Start(); }
             if (_claims.HasSha256 && Algorithm != ChecksumMethod.Sha256) { _sha256 = new(HashAlgorithmName.SHA256); }
         }
 
@@ -151,6 +159,7 @@ internal sealed class RequestBody : IDisposable
         _digests.Finish();
         byte[]? sha256 = _sha256?.Finish() ?? _digests.Checksum?.Value;
         _claims.Verify(_digests, sha256, (_source as AwsChunkedSource)?.Trailer);
+        StoredChecksum = _extra is null ? _digests.Checksum : new(_stored!, _extra.Finish());
         _isVerified = true;
         return default;
     }

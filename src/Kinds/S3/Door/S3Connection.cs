@@ -87,7 +87,7 @@ internal static class S3Connection
         // Browsers send a POST without a preflight request, so any web page could otherwise change an open keyspace.
         if (!isOriginAllowed && exchange.Caller.IsOpen && exchange.Method == "POST")
         {
-            throw new S3Exception(S3Error.AccessForbidden);
+            throw CrossOrigin.Refusal(exchange.Method);
         }
     }
 
@@ -98,7 +98,7 @@ internal static class S3Connection
         response.Header("Date", exchange.Now);
         response.Header("Server", "Quorate");
         response.Header("x-amz-request-id", exchange.Id);
-        response.Header("Vary", "Origin"); // A cached response without CORS headers must not be given to a script.
+        response.Header("x-amz-id-2", ErrorResponse.HostId);
         response.KeepHeaders();
     }
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Quorate.Replication;
 
 namespace Quorate.S3.Door;
@@ -12,6 +13,14 @@ internal sealed class S3Exception(S3Error error, string? message = null) : Excep
 
     /// <summary>True if the client lacks a right, although S3 prescribes another status than 403.</summary>
     public bool IsDenial { get; init; }
+
+    /// <summary>
+    /// Amazon's message, if it explains less than the exception's. The response then has both, the latter in a header.
+    /// </summary>
+    public string? Wording { get; init; } =
+        error == S3Error.MalformedXML || error == S3Error.InvalidBucketName || error == S3Error.NoSuchBucket
+            ? error.Message
+            : null;
 
     /// <summary>Further elements of the error document.</summary>
     public List<(string Name, string Value)> Details { get; } = [];
@@ -37,6 +46,13 @@ internal sealed class S3Exception(S3Error error, string? message = null) : Excep
         Details.Add((name, value));
         return this;
     }
+
+    /// <summary>Adds an element with a number to the error document.</summary>
+    public S3Exception With(string name, long value) => With(name, value.ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>Names the header, parameter or element that is wrong, and optionally its value.</summary>
+    public S3Exception WithArgument(string name, string? value = null) =>
+        value is null ? With("ArgumentName", name) : With("ArgumentName", name).With("ArgumentValue", value);
 
     /// <summary>Adds a header to the response.</summary>
     public S3Exception WithHeader(string name, string value)

@@ -1,3 +1,4 @@
+using Quorate.Core;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Tables;
 
@@ -26,14 +27,21 @@ internal static class Definitions
         TableDefinition table = await call.FreshTableAsync(name).ConfigureAwait(false);
         for (int attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            TableReply reply =
-                await call.Keyspace.Store.ChangeTableAsync(call, new UpdateTable(change(table))).ConfigureAwait(false);
+            var update = new UpdateTable(call.Storable(change(table)));
+            TableReply reply = await call.Keyspace.Store.ChangeTableAsync(call, update).ConfigureAwait(false);
             table = reply.Table ?? throw Missing(name);
             if (reply.Status == ReplyStatus.Ok) { return table; }
         }
 
         throw new DynamoDbException("ThrottlingException", $"Too many clients are changing the table {name}.");
     }
+
+    /// <summary>Returns a definition if all members can read it, and otherwise throws.</summary>
+    public static TableDefinition Storable(this TableCall call, TableDefinition table) =>
+        table.HasCompositeKeys && call.Keyspace.Node.Level < FeatureLevel.CompositeKeys
+            ? throw DynamoDbException.Validation(
+                "An index cannot have keys of several attributes until all members are upgraded.")
+            : table;
 
     /// <summary>Returns the error of a call on a missing table's definition.</summary>
     public static DynamoDbException Missing(string name) =>

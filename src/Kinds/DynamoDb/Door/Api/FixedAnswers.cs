@@ -98,7 +98,9 @@ internal static class FixedAnswers
         string name = request.TableName("ResourceArn", Arn.PathOf(arn!)?[0] ?? arn!);
         call.RequireSee(name);
         await call.FreshTableAsync(name).ConfigureAwait(false);
-        throw new DynamoDbException("PolicyNotFoundException", $"The table {name} has no resource-based policy.");
+        throw new DynamoDbException(
+            "PolicyNotFoundException",
+            $"Resource-based policy not found for the provided ResourceArn: {Parameters.Echo(arn!)}");
     }
 
     private static void WriteEmpty(TableCall call, string property)

@@ -60,10 +60,13 @@ internal sealed class Parameters
     public void Check()
     {
         if (_violations.Count == 0) { return; }
-        string noun = _violations.Count == 1 ? "error" : "errors";
-        throw DynamoDbException.Validation(
-            $"{_violations.Count} validation {noun} detected: {string.Join("; ", _violations)}");
+        throw DynamoDbException.Validation(Counted(_violations));
     }
+
+    /// <summary>Returns the message of DynamoDB's request validator.</summary>
+    public static string Counted(IReadOnlyList<string> problems) =>
+        $"{problems.Count} validation {(problems.Count == 1 ? "error" : "errors")} detected: "
+        + string.Join("; ", problems);
 
     /// <summary>True if the member is present.</summary>
     public bool Has(string name) => Find(name) is not null;

@@ -1,10 +1,11 @@
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Expressions;
+using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
 
 namespace Quorate.DynamoDb.Door.Expressions;
 
-/// <summary>The one or two tests of a Query's key condition, before the table's schema is known.</summary>
+/// <summary>The tests of a Query's key condition, before the table's schema is known.</summary>
 internal sealed class KeyTests
 {
     private readonly Dictionary<string, SortCondition> _tests = [];
@@ -13,21 +14,29 @@ internal sealed class KeyTests
     public KeyTests(Condition condition)
     {
         Collect(condition);
-        if (_tests.Count is 0 or > 2) { throw new ValidationException("Conditions can be of length 1 or 2 only"); }
+        if (_tests.Count == 0) { throw WrongLength(); }
     }
 
-    /// <summary>Matches the tests with the keys of a table or index.</summary>
-    public KeyCondition Bind(
-        string partitionName, AttributeType partitionType, string? sortName, AttributeType sortType)
+    /// <summary>Matches the tests with the first attributes of a key. Only a last sort test may be a range.</summary>
+    public KeyCondition Bind(KeySchema key)
     {
-        SortCondition partition = TestOf(partitionName, partitionType);
-        if (partition.Operator != SortOperator.Equal || (_tests.Count == 2 && sortName is null))
-        {
-            throw new ValidationException("Query key condition not supported");
-        }
+        if (_tests.Count > 2 && !key.IsComposite) { throw WrongLength(); }
+        List<SortCondition> tests = [.. key.Partitions.Select(TestOf)];
+        int sorts = _tests.Count - tests.Count;
+        if (tests.Any(IsRange) || sorts > key.Sorts.Length) { throw Unsupported(); }
+        tests.AddRange(key.Sorts.Take(sorts).Select(TestOf));
+        SortCondition? last = sorts > 0 ? tests[^1] : null;
+        if (last is not null) { tests.RemoveAt(tests.Count - 1); }
+        return tests.Any(IsRange)
+            ? throw Unsupported()
+            : new(tests[0].Value, last) { Further = [.. tests.Skip(1).Select(static test => test.Value)] };
 
-        return new(partition.Value, _tests.Count == 2 ? TestOf(sortName!, sortType) : null);
+        static bool IsRange(SortCondition test) => test.Operator != SortOperator.Equal;
     }
+
+    private static ValidationException WrongLength() => new("Conditions can be of length 1 or 2 only");
+
+    private static ValidationException Unsupported() => new("Query key condition not supported");
 
     private static ValidationException InvalidOperator(string name) =>
         new($"Invalid operator used in KeyConditionExpression: {name}");
@@ -46,8 +55,9 @@ internal sealed class KeyTests
             $"{OperatorNames.Of((TestOperator)test)} operator must have the key attribute as its first operand"),
     };
 
-    private SortCondition TestOf(string name, AttributeType type)
+    private SortCondition TestOf(KeyElement element)
     {
+        (string name, AttributeType type) = element;
         SortCondition test = _tests.GetValueOrDefault(name)
             ?? throw new ValidationException($"Query condition missed key schema element: {name}");
         if (test.Value.Type != type)

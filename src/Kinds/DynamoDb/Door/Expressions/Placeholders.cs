@@ -80,7 +80,7 @@ internal sealed class Placeholders
             }
             catch (ValidationException error)
             {
-                throw new ValidationException($"{member} contains invalid value: {error.Message} for key {key}");
+                throw new ValidationException($"{member} contains invalid value: {error.Message} for key {key}", error);
             }
         }
 

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Quorate.DynamoDb.Door.Api;
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Expressions;
-using Quorate.DynamoDb.Machine.Values;
+using Quorate.DynamoDb.Machine.Tables;
 
 namespace Quorate.DynamoDb.Door.Expressions;
 
@@ -90,13 +90,12 @@ internal sealed class RequestExpressions
     }
 
     /// <summary>Matches the key condition with the keys of a table or index, which the filter must not use.</summary>
-    public KeyCondition BindKey(
-        string partitionName, AttributeType partitionType, string? sortName, AttributeType sortType)
+    public KeyCondition BindKey(KeySchema schema)
     {
-        KeyCondition key = _keyTests?.Bind(partitionName, partitionType, sortName, sortType)
+        KeyCondition key = _keyTests?.Bind(schema)
             ?? throw new ValidationException(
                 "Either the KeyConditions or KeyConditionExpression parameter must be specified in the request.");
-        DocumentPath? onKey = Filter?.Paths.FirstOrDefault(path => path.Root == partitionName || path.Root == sortName);
+        DocumentPath? onKey = Filter?.Paths.FirstOrDefault(path => schema.Contains(path.Root));
         return onKey is null ? key : throw new ValidationException(
             $"{_filterName} can only contain non-primary key attributes: Primary key attribute: {onKey.Root}");
     }

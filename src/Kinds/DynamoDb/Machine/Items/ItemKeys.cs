@@ -9,20 +9,26 @@ namespace Quorate.DynamoDb.Machine.Items;
 public static class ItemKeys
 {
     /// <summary>Returns the row of an item or a key that the table's key schema accepts.</summary>
-    public static byte[] RowOf(this TableDefinition table, Item item) =>
-        Row(table, index: null, item[table.Key.Partition.Name]!, SortOf(table.Key, item), []);
+    public static byte[] RowOf(this TableDefinition table, Item item) => Row(table, index: null, item, []);
 
     /// <summary>Returns an item's row in an index, or null if it lacks a valid key for that index.</summary>
-    public static byte[]? RowOf(this TableDefinition table, IndexDefinition index, Item item, byte[] itemRow)
-    {
-        if (!index.Key.Accepts(item)) { return null; }
-        ReadOnlySpan<byte> primaryKey = itemRow.AsSpan(TableRows.HashedPrefixBytes);
-        return Row(table, index, item[index.Key.Partition.Name]!, SortOf(index.Key, item), primaryKey);
-    }
+    public static byte[]? RowOf(this TableDefinition table, IndexDefinition index, Item item, byte[] itemRow) =>
+        index.Key.Accepts(item) ? Row(table, index, item, itemRow.AsSpan(TableRows.HashedPrefixBytes)) : null;
 
-    /// <summary>Returns the bytes that begin all rows of a partition of the table, or of one of its indexes.</summary>
-    public static byte[] PrefixOf(this TableDefinition table, IndexDefinition? index, AttributeValue partition) =>
-        Row(table, index, partition, sort: null, []);
+    /// <summary>Returns the bytes that begin the rows of the table, or of an index, with these first values.</summary>
+    /// <param name="table">The table.</param>
+    /// <param name="index">The index, or null.</param>
+    /// <param name="values">The whole partition key, and any number of leading sort attributes.</param>
+    public static byte[] PrefixOf(
+        this TableDefinition table, IndexDefinition? index, ReadOnlySpan<AttributeValue> values)
+    {
+        var keys = new ByteWriter(64);
+        int partitions = Math.Min(values.Length, (index?.Key ?? table.Key).Partitions.Length);
+        foreach (AttributeValue value in values[..partitions]) { KeyEncoding.Write(keys, value); }
+        ulong hash = Hash(table, keys.Written);
+        foreach (AttributeValue value in values[partitions..]) { KeyEncoding.Write(keys, value); }
+        return Hashed(table, index, hash, keys);
+    }
 
     /// <summary>Returns the slot of an item or a key that the table's key schema accepts.</summary>
     public static int SlotOf(this TableDefinition table, Item item) => table.SlotOf(item[table.Key.Partition.Name]!);
@@ -47,22 +53,21 @@ public static class ItemKeys
     public static Item Stored(ReadOnlySpan<byte> value) =>
         Item.Decode(value.ToArray()) ?? throw Invariant.Unreachable("a stored item is malformed");
 
-    private static AttributeValue? SortOf(KeySchema key, Item item) => key.Sort is { } sort ? item[sort.Name] : null;
-
     // Indexes use the seed of their table, which puts a local index's rows into the slot of their item.
     private static ulong Hash(TableDefinition table, ReadOnlySpan<byte> partition) =>
         unchecked((ulong)SipHash.Compute(partition, new UInt128((ulong)table.Id, table.Seed)));
 
-    private static byte[] Row(
-        TableDefinition table, IndexDefinition? index, AttributeValue partition, AttributeValue? sort,
-        ReadOnlySpan<byte> rest)
+    private static byte[] Row(TableDefinition table, IndexDefinition? index, Item item, ReadOnlySpan<byte> rest)
     {
         var keys = new ByteWriter(64);
-        KeyEncoding.Write(keys, partition);
+        KeySchema key = index?.Key ?? table.Key;
+        foreach (KeyElement element in key.Partitions) { KeyEncoding.Write(keys, item[element.Name]!); }
         ulong hash = Hash(table, keys.Written);
-        if (sort is not null) { KeyEncoding.Write(keys, sort); }
+        foreach (KeyElement element in key.Sorts) { KeyEncoding.Write(keys, item[element.Name]!); }
         keys.Raw(rest);
-        RowKind kind = index is null ? RowKind.Item : RowKind.Index;
-        return TableRows.Hashed(kind, index?.Id ?? table.Id, hash, keys.Written);
+        return Hashed(table, index, hash, keys);
     }
+
+    private static byte[] Hashed(TableDefinition table, IndexDefinition? index, ulong hash, ByteWriter keys) =>
+        TableRows.Hashed(index is null ? RowKind.Item : RowKind.Index, index?.Id ?? table.Id, hash, keys.Written);
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Quorate.DynamoDb.Machine.Expressions;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
@@ -23,14 +24,14 @@ public static class ItemRules
     public static string? CheckKey(TableDefinition table, Item key)
     {
         if (key.Count != (table.Key.Sort is null ? 1 : 2)) { return WrongKey; }
-        if (table.Key.Accepts(key)) { return null; }
-        foreach (KeyElement element in table.Key.Elements)
-        {
-            if (key[element.Name]?.Type != element.Type) { return WrongKey; }
-        }
-
-        return DescribeBadKey(table.Key, key);
+        return table.Key.Accepts(key) ? null : CheckKeyTypes(table, key) ?? DescribeBadKey(table.Key, key);
     }
+
+    /// <summary>Checks only that an item has the attributes of the primary key, with their types.</summary>
+    public static string? CheckKeyTypes(TableDefinition table, Item item) =>
+        table.Key.Accepts(item) || table.Key.Elements.All(element => item[element.Name]?.Type == element.Type)
+            ? null
+            : WrongKey;
 
     /// <summary>Checks a whole item.</summary>
     public static string? CheckItem(TableDefinition table, Item item)
@@ -49,7 +50,7 @@ public static class ItemRules
             foreach (KeyElement element in index.Key.Elements)
             {
                 if (item[element.Name] is not { } value || value.Equals(old?[element.Name])) { continue; }
-                if (CheckIndexKey(index, element, value) is { } problem) { return problem; }
+                if (CheckIndexKey(index, element, item) is { } problem) { return problem; }
             }
         }
 
@@ -61,10 +62,15 @@ public static class ItemRules
             ? $"{Invalid}Cannot update attribute {target.Root}. This attribute is part of the key"
             : null;
 
-    private static string? CheckIndexKey(IndexDefinition index, KeyElement element, AttributeValue value)
+    private static string? CheckIndexKey(IndexDefinition index, KeyElement element, Item item)
     {
-        int max = element == index.Key.Partition ? TableLimits.MaxPartitionKeyBytes : TableLimits.MaxSortKeyBytes;
-        if (element.Accepts(value, max)) { return null; }
+        AttributeValue value = item[element.Name]!;
+        (ImmutableArray<KeyElement> part, int max) = index.Key.Partitions.Contains(element)
+            ? (index.Key.Partitions, TableLimits.MaxPartitionKeyBytes)
+            : (index.Key.Sorts, TableLimits.MaxSortKeyBytes);
+        int size = 0;
+        foreach (KeyElement one in part) { size += item[one.Name]?.Size ?? 0; }
+        if (element.Accepts(value) && size <= max) { return null; }
         if (value.Type != element.Type)
         {
             return $"{Invalid}Type mismatch for Index Key {element.Name} Expected: {element.Type} "
@@ -74,7 +80,7 @@ public static class ItemRules
         return value.Size == 0
             ? $"{NotValid}A value specified for a secondary index key is not supported. {Empty(value)} "
                 + $"IndexName: {index.Name}, IndexKey: {element.Name}"
-            : $"{Invalid}Size limit exceeded for Index Key {element.Name} Actual Size: {value.Size} bytes "
+            : $"{Invalid}Size limit exceeded for Index Key {element.Name} Actual Size: {size} bytes "
                 + $"Max Size: {max} bytes IndexName: {index.Name}";
     }
 

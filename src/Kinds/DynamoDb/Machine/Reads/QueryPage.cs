@@ -16,7 +16,7 @@ public sealed record QueryPage(long TableId, KeyCondition Key, bool IsBackward =
     /// <inheritdoc/>
     public override RowRange RangeIn(TableDefinition table)
     {
-        byte[] prefix = table.PrefixOf(table.FindIndex(IndexId), Key.Partition);
+        byte[] prefix = table.PrefixOf(table.FindIndex(IndexId), [Key.Partition, .. Key.Further]);
         (byte[] start, byte[] end) = Key.Sort?.Range(prefix) ?? (prefix, TableRows.End(prefix));
         RowRange range = AllRows() with { Start = start, End = end, IsBackward = IsBackward };
         if (StartKey is null) { return range; }

@@ -17,6 +17,7 @@ public sealed record CreateTable(TableDefinition Table, bool IsCopied = false) :
 
     internal override TableReply Apply(TableState state)
     {
+        if (Table.HasCompositeKeys && state.Level < FeatureLevel.CompositeKeys) { return new(ReplyStatus.Malformed); }
         if (Table.Owners.Any() || Table.Retirement is not null) { return new(ReplyStatus.Malformed); }
         if (TableQueries.Find(state.Store, Table.Name) is { } existing)
         {
@@ -46,6 +47,7 @@ public sealed record UpdateTable(TableDefinition Table, bool IsCopied = false) :
 
     internal override TableReply Apply(TableState state)
     {
+        if (Table.HasCompositeKeys && state.Level < FeatureLevel.CompositeKeys) { return new(ReplyStatus.Malformed); }
         if (state.Catalogue.Find(Table.Id) is not { Retirement: null } old) { return new(ReplyStatus.NoSuchTable); }
         if (old.Version != Table.Version) { return new(ReplyStatus.Stale) { Table = old }; }
         if (!KeepsMeaningOfIds(old)) { return new(ReplyStatus.Malformed); }

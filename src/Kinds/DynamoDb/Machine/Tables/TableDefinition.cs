@@ -71,6 +71,9 @@ public sealed record TableDefinition(string Name, KeySchema Key)
     public IEnumerable<KeyElement> Attributes =>
         Key.Elements.Concat(Indexes.SelectMany(static index => index.Key.Elements)).DistinctBy(static key => key.Name);
 
+    /// <summary>True if the definition needs <see cref="FeatureLevel.CompositeKeys"/>.</summary>
+    public bool HasCompositeKeys => Indexes.Any(static index => index.Key.IsComposite);
+
     /// <summary>The ids under which the table has rows.</summary>
     public IEnumerable<long> Owners =>
         Indexes.Select(static index => index.Id).Concat([Id, Stream?.Id ?? 0, Expiry?.Id ?? 0]).Where(id => id != 0);
@@ -98,7 +101,8 @@ public sealed record TableDefinition(string Name, KeySchema Key)
             Retirement = format == RetiredFormat ? Retirement.Read(ref from) : null,
         };
         from.Require(table.Retirement is null || table.Stream?.Id == table.Id);
-        from.Require(table.Indexes.All(index => index.IsGlobal || index.Key.Partition == table.Key.Partition));
+        from.Require(!table.Key.IsComposite && table.Indexes.All(index =>
+            index.IsGlobal || (index.Key.Partition == table.Key.Partition && !index.Key.IsComposite)));
         return table;
     }
 

@@ -80,6 +80,7 @@ internal sealed class ApiCall
         call.Authorize();
         AuditedRequests.Admit(exchange, operation);
         UnservedHeaders.Check(exchange.Request, call.Access.Rules.Block, call.IsEncrypted);
+        if (operation.Action == S3Action.PutObject) { ConditionHeaders.CheckUpload(exchange.Request); }
         if (operation.ReportsEncryption && call.IsEncrypted)
         {
             call.Response.Header(BucketEncryption.Header, BucketEncryption.Algorithm);
@@ -91,8 +92,8 @@ internal sealed class ApiCall
     /// <summary>Reads an optional version id.</summary>
     public static VersionId? ParseVersion(string? text) =>
         text is null ? null
-        : VersionId.TryParse(text, out VersionId id) ? id
-        : throw ApiErrors.InvalidArgument("The version id is not valid.");
+        : VersionId.TryParse(text, out VersionId id) && !text.AsSpan().ContainsAnyInRange('A', 'F') ? id
+        : throw ApiErrors.InvalidArgument("Invalid version id specified").WithArgument("versionId", text);
 
     /// <summary>True if a header or a parameter says so.</summary>
     public static bool IsTrue(string? text) => "true".Equals(text, StringComparison.OrdinalIgnoreCase);
@@ -151,10 +152,10 @@ internal sealed class ApiCall
         ObjectVersion? found = ObjectQueries.Find(View, Bucket, Key, Version);
         if (found is { IsMarker: false }) { return found; }
         if (found is null || Version is null) { Access.RequireSightOfAbsence(Key); }
-        S3Exception error = ApiErrors.Of(ObjectQueries.WhyMissing(found, Version)).With("Key", Key)
-            .WithHeader("x-amz-delete-marker", found is null ? "false" : "true");
+        S3Exception error = ApiErrors.Of(ObjectQueries.WhyMissing(found, Version));
         if (found is null) { throw error; }
-        throw error.WithHeader(ObjectHeaders.VersionHeader, found.Version.ToString())
+        throw error.WithHeader("x-amz-delete-marker", "true")
+            .WithHeader(ObjectHeaders.VersionHeader, found.Version.ToString())
             .WithHeader("Last-Modified", $"{DateTimeOffset.FromUnixTimeMilliseconds(found.Modified.Wall):R}");
     }
 
@@ -284,9 +285,7 @@ internal sealed class ApiCall
         }
 
         if ((action == S3Action.PutObject || action == S3Action.DeleteObject) && !_operation.ChecksLater
-            && (ConditionHeaders.NamesETag(Request.Header("if-match"))
-                || (ConditionHeaders.NamesETag(Request.Header("if-none-match"))
-                    && Exchange.Caller.Access?.OfCluster?.Grants.Any(static grant => grant.IsNarrow) == true)))
+            && ConditionHeaders.NamesETag(Request.Header("if-match")))
         {
             Require(S3Action.GetObject);
         }

@@ -6,6 +6,9 @@ namespace Quorate.S3.Door.Api;
 /// <summary>The errors that several operations share.</summary>
 internal static class ApiErrors
 {
+    /// <summary>The message for <see cref="IndexStatus.WrongSize"/>.</summary>
+    public const string WrongSize = "The parts do not add up to x-amz-mp-object-size.";
+
     /// <summary>Returns the error for a header or a parameter with a wrong value.</summary>
     public static S3Exception InvalidArgument(string message) => new(S3Error.InvalidArgument, message);
 
@@ -36,13 +39,13 @@ internal static class ApiErrors
         IndexStatus.PreconditionFailed => new(S3Error.PreconditionFailed),
         IndexStatus.InvalidPart => new(S3Error.InvalidPart),
         IndexStatus.InvalidPartOrder => new(S3Error.InvalidPartOrder),
-        IndexStatus.EntityTooSmall => new(S3Error.EntityTooSmall, "A part other than the last is too small."),
+        IndexStatus.EntityTooSmall => new(S3Error.EntityTooSmall),
         IndexStatus.BadDigest => new(S3Error.BadDigest, "The parts do not match the checksum of the object."),
-        IndexStatus.WrongSize => InvalidRequest("The parts do not add up to x-amz-mp-object-size."),
-        IndexStatus.IsDeleteMarker => new(S3Error.MethodNotAllowed, "The version is a delete marker."),
-        IndexStatus.Locked => new(S3Error.AccessDenied, "Access Denied because object lock protects the version."),
-        IndexStatus.NoObjectLock => InvalidRequest("The bucket has no object lock configuration."),
-        IndexStatus.InvalidBucketState => new(S3Error.InvalidBucketState, "Object lock needs enabled versioning."),
+        IndexStatus.WrongSize => InvalidRequest(WrongSize),
+        IndexStatus.IsDeleteMarker => new(S3Error.MethodNotAllowed),
+        IndexStatus.Locked => new(S3Error.AccessDenied, "Access Denied because object protected by object lock."),
+        IndexStatus.NoObjectLock => InvalidRequest("Bucket is missing Object Lock Configuration"),
+        IndexStatus.InvalidBucketState => new(S3Error.InvalidBucketState),
         IndexStatus.BodyTooOld => new(S3Error.ServiceUnavailable, "The upload took too long. Send it again."),
         IndexStatus.OutboxFull => new(
             S3Error.SlowDown,

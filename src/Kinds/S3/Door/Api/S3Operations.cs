@@ -50,7 +50,7 @@ internal static class S3Operations
         new("CreateMultipartUpload", "POST /bucket/key?uploads", S3Action.PutObject, Uploads.CreateAsync),
         new("UploadPart", "PUT /bucket/key?uploadId", S3Action.PutObject, Uploads.PutPartAsync),
         new("UploadPartCopy", "PUT /bucket/key?uploadId", S3Action.PutObject, Copies.PartAsync) { IsCopy = true },
-        new("CompleteMultipartUpload", "POST /bucket/key?uploadId", S3Action.PutObject, Uploads.CompleteAsync),
+        new("CompleteMultipartUpload", "POST /bucket/key?uploadId", S3Action.PutObject, Completion.ServeAsync),
         new("AbortMultipartUpload", "DELETE /bucket/key?uploadId", S3Action.AbortMultipartUpload, Uploads.AbortAsync),
         new("ListParts", "GET /bucket/key?uploadId", S3Action.ListMultipartUploadParts, Uploads.ListPartsAsync),
 
@@ -107,7 +107,7 @@ internal static class S3Operations
         new("DeletePublicAccessBlock", "DELETE /bucket?publicAccessBlock", S3Action.PutBucketPublicAccessBlock,
             Policies.DeleteBlockAsync),
 
-        new("GetBucketLocation", "GET /bucket?location", S3Action.GetBucketLocation, FixedAnswers.LocationAsync),
+        new("GetBucketLocation", "GET /bucket?location", S3Action.GetBucketLocation, Regions.LocationAsync),
         new("GetBucketAcl", "GET /bucket?acl", S3Action.GetBucketAcl, FixedAnswers.GetAclAsync),
         new("PutBucketAcl", "PUT /bucket?acl", S3Action.PutBucketAcl, FixedAnswers.PutAclAsync),
         new("GetObjectAcl", "GET /bucket/key?acl", S3Action.GetObjectAcl, FixedAnswers.GetAclAsync),

@@ -63,8 +63,8 @@ internal sealed record CorsRule(
         }
 
         string? problem =
-            rule.Methods.Any(static method => method is not ("GET" or "HEAD" or "PUT" or "POST" or "DELETE"))
-                ? "An AllowedMethod must be GET, HEAD, PUT, POST or DELETE."
+            rule.Methods.Except(["GET", "HEAD", "PUT", "POST", "DELETE"]).FirstOrDefault() is { } method
+                ? $"Found unsupported HTTP method in CORS config. Unsupported method is {method}"
             : rule.Origins.Concat(rule.Headers).Any(static pattern => pattern.AsSpan().Count('*') > 1)
                 ? "An AllowedOrigin or AllowedHeader can have only one wildcard."
             : rule.Exposed.Any(static name => !HttpSyntax.IsToken(name)) ? "An ExposeHeader must be a header name."

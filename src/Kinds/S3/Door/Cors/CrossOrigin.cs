@@ -15,19 +15,28 @@ internal static class CrossOrigin
     {
         string[] headers = (exchange.Header("access-control-request-headers") ?? "").Split(
             ',', MaxRequestedHeaders + 1, StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (exchange.Header("origin") is not { } origin || exchange.Header(MethodHeader) is not { } method)
+        string origin = exchange.Header("origin")
+            ?? throw new S3Exception(S3Error.BadRequest, "Insufficient information. Origin request header needed.");
+        string method = exchange.Header(MethodHeader) ?? exchange.Method;
+        Bucket? bucket = BucketQueries.Find(exchange.View, exchange.Bucket);
+        if (bucket?.Has(BucketDocument.Cors) != true)
         {
-            throw new S3Exception(
-                S3Error.BadRequest, "A preflight request needs the headers Origin and Access-Control-Request-Method.");
+            string reason = bucket is null ? "Bucket not found" : "CORS is not enabled for this bucket.";
+            throw new S3Exception(S3Error.AccessForbidden, $"CORSResponse: {reason}")
+                .With("Method", method).With("ResourceType", "BUCKET");
         }
 
         if (headers.Length > MaxRequestedHeaders || !TryAllow(exchange, origin, method, headers))
         {
-            throw new S3Exception(S3Error.AccessForbidden);
+            throw Refusal(method);
         }
 
         await exchange.Response.SendAsync(200).ConfigureAwait(false);
     }
+
+    /// <summary>Returns the error for a request that no rule allows.</summary>
+    public static S3Exception Refusal(string method) =>
+        new S3Exception(S3Error.AccessForbidden).With("Method", method).With("ResourceType", "OBJECT");
 
     /// <summary>Adds the headers for any other request. Returns false if no rule allows its origin.</summary>
     public static async ValueTask<bool> AnnotateAsync(S3Exchange exchange)
@@ -56,6 +65,7 @@ internal static class CrossOrigin
     {
         bool isForAll = rule.Origins.Contains("*");
         response.Header("Access-Control-Allow-Origin", isForAll ? "*" : origin);
+        response.Header("Vary", "Origin, Access-Control-Request-Headers, Access-Control-Request-Method");
         if (!isForAll) { response.Header("Access-Control-Allow-Credentials", "true"); }
         if (rule.MaxAge is { } seconds) { response.Header("Access-Control-Max-Age", seconds); }
         AddList("Access-Control-Allow-Methods", rule.Methods);

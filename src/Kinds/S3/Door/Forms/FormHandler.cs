@@ -41,23 +41,31 @@ internal static class FormHandler
     {
         string key = form["key"] ?? "";
         Addressing.CheckKey(key);
-        Addressing.CheckKey(form.FileName);
-        key = key.Replace("${filename}", form.FileName, StringComparison.Ordinal);
-        Addressing.CheckKey(key);
-        return key.Length > 0 ? key : throw Invalid("The form needs a field named key before its file.");
+        if (form.FileName is { } name)
+        {
+            Addressing.CheckKey(name);
+            key = key.Replace("${filename}", name, StringComparison.Ordinal);
+            Addressing.CheckKey(key);
+        }
+
+        return key.Length > 0 ? key : throw Missing("key");
     }
 
     private static RequestSignature? SignatureOf(UploadForm form)
     {
-        string? value = form["x-amz-signature"] ?? form["signature"];
-        if (value is null != form["policy"] is null) { throw Invalid("The form lacks its policy or signature."); }
-        if (value is null) { return null; }
+        string[] ofV4 = ["X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Signature"];
+        string[] fields = ofV4.Any(Has) && !Has("AWSAccessKeyId") ? ofV4 : ["AWSAccessKeyId", "Signature"];
+        if (!fields.Any(Has)) { return Has("policy") ? throw new S3Exception(S3Error.AccessDenied) : null; }
+        if (fields.Append("policy").FirstOrDefault(name => !Has(name)) is { } missing) { throw Missing(missing); }
+        string value = form[fields[^1].ToLowerInvariant()]!;
         if (form["awsaccesskeyid"] is { } id) { return new(id, null, value, IsPresigned: true); }
         var signature = SignatureV4.Of(
             form["x-amz-credential"], "", value, SignatureV4.ParseTime(form["x-amz-date"]), RequestSignature.Service);
         return signature is not null && form["x-amz-algorithm"] == SignatureV4.Algorithm
             ? new(signature.KeyId, signature, null, IsPresigned: true)
             : throw Invalid("A signed form needs valid fields x-amz-algorithm, x-amz-credential and x-amz-date.");
+
+        bool Has(string name) => form[name.ToLowerInvariant()] is not null;
     }
 
     // The policy does not cover the request's own headers and parameters, so they must not affect the object.
@@ -105,6 +113,10 @@ internal static class FormHandler
             .Add("Location", location).Add("Bucket", exchange.Bucket).Add("Key", exchange.Key).Add("ETag", etag);
         return response.SendAsync(201, document.Finish(), "application/xml");
     }
+
+    private static S3Exception Missing(string field) => Invalid(
+        $"Bucket POST must contain a field named '{field}'.  If it is specified, please check the order of the fields.")
+        .WithArgument(field, "");
 
     private static S3Exception Invalid(string message) => new(S3Error.InvalidArgument, message);
 }

@@ -17,7 +17,12 @@ internal sealed class FormPolicy
         {
             if (condition.ValueKind == JsonValueKind.Object)
             {
-                JsonProperty only = condition.EnumerateObject().Single();
+                JsonProperty only = condition.GetPropertyCount() == 1
+                    ? condition.EnumerateObject().First()
+                    : throw new S3Exception(
+                        S3Error.InvalidPolicyDocument,
+                        "Invalid Policy: Invalid Simple-Condition: Simple-Conditions must have exactly one property "
+                        + "specified.");
                 Add("eq", "$" + only.Name, Text(only.Value));
             }
             else if (condition.GetArrayLength() == 3)
@@ -60,7 +65,7 @@ internal sealed class FormPolicy
             string[] items = field == "content-type" ? value.Split(',', StringSplitOptions.TrimEntries) : [value];
             if (isPrefix ? items.Any(item => !item.StartsWith(wanted, StringComparison.Ordinal)) : value != wanted)
             {
-                throw Denied($"The condition for the field {field} failed.");
+                throw Failed(isPrefix ? "starts-with" : "eq", "$" + field, wanted);
             }
         }
 
@@ -82,6 +87,9 @@ internal sealed class FormPolicy
 
     private static S3Exception Denied(string why) => new(S3Error.AccessDenied, $"Invalid according to Policy: {why}");
 
+    private static S3Exception Failed(string kind, string first, string second) =>
+        Denied($"Policy Condition failed: [\"{kind}\", \"{first}\", \"{second}\"]");
+
     private void Add(string kind, string first, string second)
     {
         if (kind is "eq" or "starts-with" && first is ['$', .. var field])
@@ -93,6 +101,7 @@ internal sealed class FormPolicy
         {
             Sizes = (Math.Max(Sizes.Min, min), Math.Min(Sizes.Max, max));
         }
+        else if (kind is "eq" or "starts-with" or "content-length-range") { throw Failed(kind, first, second); }
         else { throw new FormatException(); }
     }
 }

@@ -19,8 +19,8 @@ internal sealed class UploadForm : ByteSource
     /// <summary>The fields before the file, by their names in lower case.</summary>
     public SortedDictionary<string, string> Fields { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The name of the file, without its directory.</summary>
-    public string FileName { get; private set; } = "";
+    /// <summary>The name of the file, without its directory. It is null if the field has none.</summary>
+    public string? FileName { get; private set; }
 
     /// <summary>The sizes that the file may have.</summary>
     public (long Min, long Max) Sizes { get; set; } = (0, long.MaxValue);
@@ -32,8 +32,13 @@ internal sealed class UploadForm : ByteSource
     public static async ValueTask<UploadForm> ReadAsync(ByteSource body, string? contentType)
     {
         if (!MediaTypeHeaderValue.TryParse(contentType, out MediaTypeHeaderValue? type)
-            || !type.MediaType.Equals("multipart/form-data", StringComparison.OrdinalIgnoreCase)
-            || HeaderUtilities.RemoveQuotes(type.Boundary) is not { Length: > 0 and <= MaxBoundaryLength } boundary)
+            || !type.MediaType.Equals("multipart/form-data", StringComparison.OrdinalIgnoreCase))
+        {
+            throw new S3Exception(S3Error.PreconditionFailed)
+                .With("Condition", "Bucket POST must be of the enclosure-type multipart/form-data");
+        }
+
+        if (HeaderUtilities.RemoveQuotes(type.Boundary) is not { Length: > 0 and <= MaxBoundaryLength } boundary)
         {
             throw new S3Exception(S3Error.MalformedPOSTRequest);
         }
@@ -57,8 +62,15 @@ internal sealed class UploadForm : ByteSource
     public override async ValueTask<ReadOnlyMemory<byte>> PeekAsync()
     {
         ReadOnlyMemory<byte> bytes = await _parts.PeekAsync().ConfigureAwait(false);
-        if (_fileBytes + bytes.Length > Sizes.Max) { throw new S3Exception(S3Error.EntityTooLarge); }
-        return bytes.IsEmpty && _fileBytes < Sizes.Min ? throw new S3Exception(S3Error.EntityTooSmall) : bytes;
+        long size = _fileBytes + bytes.Length;
+        if (size > Sizes.Max)
+        {
+            throw new S3Exception(S3Error.EntityTooLarge).With("ProposedSize", size).With("MaxSizeAllowed", Sizes.Max);
+        }
+
+        return bytes.IsEmpty && size < Sizes.Min
+            ? throw new S3Exception(S3Error.EntityTooSmall).With("ProposedSize", size).With("MinSizeAllowed", Sizes.Min)
+            : bytes;
     }
 
     /// <inheritdoc/>
@@ -85,7 +97,7 @@ internal sealed class UploadForm : ByteSource
                 // The property FileName would decode MIME words, which forms do not use.
                 NameValueHeaderValue? file = NameValueHeaderValue.Find(disposition.Parameters, "filename");
                 string path = HeaderUtilities.RemoveQuotes(file?.Value ?? "").ToString();
-                FileName = path[(path.AsSpan().LastIndexOfAny('/', '\\') + 1)..];
+                FileName = file is null ? null : path[(path.AsSpan().LastIndexOfAny('/', '\\') + 1)..];
             }
         }
     }

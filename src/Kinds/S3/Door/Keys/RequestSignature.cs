@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Quorate.Doors.AccessKeys;
 using Quorate.Doors.Http1;
 using Quorate.S3.Door.Payloads;
@@ -48,8 +49,16 @@ internal sealed record RequestSignature(string KeyId, SignatureV4? V4, string? V
     /// <summary>Reads the signature of a URL, and checks that it has not expired. Returns null without one.</summary>
     public static RequestSignature? OfUrl(HttpRequest request, DateTimeOffset now)
     {
-        if (request.Query("X-Amz-Algorithm") is not null)
+        if (request.Query("X-Amz-Algorithm") is not null || request.Query("X-Amz-Credential") is not null)
         {
+            if (request.Query("X-Amz-Credential")?.Split('/').Length < 5)
+            {
+                throw new S3Exception(
+                    S3Error.AuthorizationQueryParametersError,
+                    "Error parsing the X-Amz-Credential parameter; the Credential is mal-formed; expecting "
+                    + "\"<YOUR-AKID>/YYYYMMDD/REGION/SERVICE/aws4_request\".");
+            }
+
             if (SignatureV4.OfQuery(request, Service) is not { } signature
                 || !long.TryParse(request.Query("X-Amz-Expires"), CultureInfo.InvariantCulture, out long seconds))
             {
@@ -62,17 +71,22 @@ internal sealed record RequestSignature(string KeyId, SignatureV4? V4, string? V
             }
 
             if (signature.Time - now > SignatureV4.MaxSkew) { throw Denied("Request is not valid yet"); }
-            if ((now - signature.Time).TotalSeconds >= seconds) { throw Denied("Request has expired"); }
+            if ((now - signature.Time).TotalSeconds >= seconds)
+            {
+                throw Expired(signature.Time.ToUnixTimeSeconds() + Math.Max(seconds, 0), now)
+                    .With("X-Amz-Expires", seconds);
+            }
+
             return new(signature.KeyId, signature, null, IsPresigned: true);
         }
 
         if (request.Query("AWSAccessKeyId") is not { } id) { return null; }
         if (request.Query("Signature") is not { } value || HttpSyntax.Number(request.Query("Expires")) is not { } end)
         {
-            throw Denied("A presigned URL needs the parameters Signature and Expires.");
+            throw Denied("Query-string authentication requires the Signature, Expires and AWSAccessKeyId parameters");
         }
 
-        if (now.ToUnixTimeSeconds() >= end) { throw Denied("Request has expired"); }
+        if (now.ToUnixTimeSeconds() >= end) { throw Expired(end, now); }
         return new(id, null, value.Replace(' ', '+'), IsPresigned: true);
     }
 
@@ -84,14 +98,21 @@ internal sealed record RequestSignature(string KeyId, SignatureV4? V4, string? V
     {
         SignatureV4 signature = V4!;
         if (IsPresigned) { UrlHeaders.AddSigned(request, signature); }
+        List<string>? unsigned = null;
         foreach ((string name, _) in request.Headers)
         {
             bool mustBeSigned = name == "host" || name.StartsWith(Prefix, StringComparison.Ordinal);
             if (mustBeSigned && !signature.Covers(name) && !IsImplied(request, name)
                 && !UrlHeaders.Repeats(request, name))
             {
-                throw Denied($"The header {name} must be signed.");
+                (unsigned ??= []).Add(name);
             }
+        }
+
+        if (unsigned is not null)
+        {
+            throw Denied("There were headers present in the request which were not signed")
+                .With("HeadersNotSigned", string.Join(", ", unsigned));
         }
 
         string payload = IsPresigned ? request.Query("X-Amz-Content-Sha256") ?? PayloadClaims.Unsigned
@@ -104,7 +125,7 @@ internal sealed record RequestSignature(string KeyId, SignatureV4? V4, string? V
         if (signature.Matches(key, request, path, payload)) { return null; }
         string text = signature.CanonicalRequest(request, path, payload) ?? "";
         return Mismatch(signature.StringToSign(SignatureV4.Algorithm, key.Hash(text)))
-            .With("CanonicalRequest", Shown(text));
+            .With("CanonicalRequest", Shown(text)).With("CanonicalRequestBytes", BytesOf(text));
     }
 
     /// <summary>Cleans the URL, whose <c>x-amz-</c> parameters version 2 signs as headers, and verifies.</summary>
@@ -129,9 +150,16 @@ internal sealed record RequestSignature(string KeyId, SignatureV4? V4, string? V
 
     /// <summary>Returns the error for a wrong signature. Like S3's, it shows the text that the server signed.</summary>
     public S3Exception Mismatch(string signed) => new S3Exception(S3Error.SignatureDoesNotMatch)
-        .With("AWSAccessKeyId", KeyId).With("StringToSign", Shown(signed));
+        .With("AWSAccessKeyId", KeyId).With("StringToSign", Shown(signed))
+        .With("SignatureProvided", Shown(V4?.Value ?? V2!)).With("StringToSignBytes", BytesOf(signed));
 
     private static string Shown(string text) => text[..Math.Min(text.Length, MaxShownLength)];
+
+    private static string BytesOf(string text) =>
+        string.Join(' ', Encoding.UTF8.GetBytes(Shown(text)).Select(static code => $"{code:x2}"));
+
+    private static S3Exception Expired(long end, DateTimeOffset now) => Denied("Request has expired")
+        .With("Expires", $"{DateTimeOffset.FromUnixTimeSeconds(end):s}Z").With("ServerTime", $"{now:s}Z");
 
     private static S3Exception Denied(string message) => new(S3Error.AccessDenied, message);
 

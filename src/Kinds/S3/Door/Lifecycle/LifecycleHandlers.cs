@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Doors.Http1;
 using Quorate.S3.Door.Api;
 using Quorate.S3.Door.Api.Xml;
@@ -8,13 +9,20 @@ namespace Quorate.S3.Door.Lifecycle;
 /// <summary>The operations on a lifecycle configuration, and the headers that announce its deadlines.</summary>
 internal static class LifecycleHandlers
 {
+    // This setting matters only for transitions, but provisioning tools compare it.
+    private const string MinimumSizeHeader = "x-amz-transition-default-minimum-object-size";
+    private const string DefaultMinimumSize = "all_storage_classes_128K";
+    private const string VaryingMinimumSize = "varies_by_storage_class";
+
+    // The setting follows the stored rules as a comment, which the members of every release skip.
+    private static readonly byte[] VaryingMark = Encoding.ASCII.GetBytes($"<!--{VaryingMinimumSize}-->");
+
     /// <summary>Serves GetBucketLifecycleConfiguration.</summary>
     public static ValueTask GetAsync(ApiCall call) => call.SendPageAsync(static page =>
     {
         ReadOnlyMemory<byte> stored = page.Document(BucketDocument.Lifecycle, S3Error.NoSuchLifecycleConfiguration);
-
-        // This is the default of S3. It matters only for transitions, but provisioning tools compare it.
-        page.Response.Header("x-amz-transition-default-minimum-object-size", "all_storage_classes_128K");
+        bool varies = stored.Span.EndsWith(VaryingMark);
+        page.Response.Header(MinimumSizeHeader, varies ? VaryingMinimumSize : DefaultMinimumSize);
         return LifecycleXml.Write(LifecycleXml.Read(XmlInput.Parse(stored.Span)));
     });
 
@@ -22,7 +30,19 @@ internal static class LifecycleHandlers
     public static async ValueTask PutAsync(ApiCall call)
     {
         XmlInput document = await call.ReadXmlAsync(LifecycleXml.Root).ConfigureAwait(false);
-        byte[] stored = LifecycleXml.Canonical(document);
+        if (document.Children.Any(static rule => (rule.Child("Filter") ?? rule.Child("Prefix")) is null))
+        {
+            throw XmlInput.Malformed("A rule needs a Filter, which may be empty.");
+        }
+
+        string minimumSize = call.Request.Header(MinimumSizeHeader) ?? DefaultMinimumSize;
+        byte[] stored = minimumSize switch
+        {
+            DefaultMinimumSize => LifecycleXml.Canonical(document),
+            VaryingMinimumSize => [.. LifecycleXml.Canonical(document), .. VaryingMark],
+            _ => throw ApiErrors.InvalidRequest($"Invalid TransitionDefaultMinimumObjectSize found: {minimumSize}"),
+        };
+        call.Response.Header(MinimumSizeHeader, minimumSize);
 
         // A member of an earlier release could not read the rules, and would expire nothing.
         if (!call.IsUpgraded && LifecycleXml.Read(document).Any(static rule => !rule.Transitions.IsEmpty))

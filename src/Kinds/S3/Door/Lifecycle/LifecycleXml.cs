@@ -138,9 +138,10 @@ internal static class LifecycleXml
         XmlInput xml = (and ?? outer).Only("Prefix", "Tag", Above, Below);
         ImmutableArray<NamedValue> tags =
             [.. xml.All("Tag").Select(static tag => new NamedValue(tag.Required("Key"), tag.Value("Value") ?? ""))];
-        if (tags.Length > MaxTags || tags.DistinctBy(static tag => tag.Name).Count() < tags.Length)
+        if (tags.Length > MaxTags) { throw Invalid($"A filter can have at most {MaxTags} tags."); }
+        if (tags.DistinctBy(static tag => tag.Name).Count() < tags.Length)
         {
-            throw Invalid($"A filter can have at most {MaxTags} tags, and their keys must differ.");
+            throw new S3Exception(S3Error.InvalidRequest, "Duplicate Tag Keys are not allowed.");
         }
 
         (long? above, long? below) = (xml.Number(Above), xml.Number(Below));
@@ -162,7 +163,7 @@ internal static class LifecycleXml
     private static long? ReadDate(XmlInput? xml) =>
         xml?.Value("Date") is not { } text ? null
         : IsoTime.Parse(text) is { } date && date % TimeSpan.MillisecondsPerDay == 0 ? date
-        : throw Invalid("Date must be midnight UTC in ISO 8601.");
+        : throw Invalid("'Date' must be at midnight GMT").WithArgument("Date", text);
 
     private static void AddFilter(this XmlOutput xml, LifecycleFilter filter)
     {

@@ -27,7 +27,8 @@ internal static class LockHandlers
     /// <summary>Serves PutObjectLockConfiguration.</summary>
     public static async ValueTask PutConfigurationAsync(ApiCall call)
     {
-        DefaultRetention rule = ReadConfiguration(await call.ReadXmlAsync(Configuration).ConfigureAwait(false));
+        DefaultRetention rule = ReadConfiguration(await call.TryReadXmlAsync(Configuration).ConfigureAwait(false)
+            ?? throw new S3Exception(S3Error.MissingRequestBodyError));
         await call.CommitAndSendAsync(200, () => new SetObjectLock(call.Bucket.Ref, rule)).ConfigureAwait(false);
     }
 
@@ -89,7 +90,8 @@ internal static class LockHandlers
             throw XmlInput.Malformed("ObjectLockEnabled must be Enabled.");
         }
 
-        if (root.Child("Rule")?.Only("DefaultRetention").Child("DefaultRetention") is not { } xml) { return default; }
+        if (root.Child("Rule")?.Only("DefaultRetention") is not { } rule) { return default; }
+        XmlInput xml = rule.Child("DefaultRetention") ?? throw XmlInput.Malformed("A Rule needs a DefaultRetention.");
         if (xml.Child("DefaultEventHold") is not null) { throw ApiErrors.NotImplemented("event holds"); }
         xml.Only("Mode", "Days", "Years");
         RetentionMode mode = LockHeaders.ParseMode(xml.Value("Mode"), S3Error.MalformedXML);

@@ -25,6 +25,12 @@ internal static class LockHeaders
     {
         (string? mode, string? until) = (call.Request.Header(ModeHeader), call.Request.Header(UntilHeader));
         string? hold = call.Request.Header(HoldHeader);
+        if (mode is null != until is null)
+        {
+            throw ApiErrors.InvalidArgument($"{UntilHeader} and {ModeHeader} must both be supplied")
+                .WithArgument(mode is null ? ModeHeader : UntilHeader);
+        }
+
         return ParseRetention(mode, until, call.Exchange.Now, S3Error.InvalidArgument) with
         {
             LegalHold = hold is null ? LegalHold.None : ParseHold(hold, S3Error.InvalidArgument),
@@ -60,13 +66,16 @@ internal static class LockHeaders
             ?? throw new S3Exception(error, "A retention needs a retain-until date in ISO 8601.");
         return date > now.ToUnixTimeMilliseconds()
             ? new(parsed, date, LegalHold.None)
-            : throw ApiErrors.InvalidArgument("The retain-until date must be in the future.");
+            : throw ApiErrors.InvalidArgument("The retain until date must be in the future!")
+                .WithArgument(error == S3Error.MalformedXML ? "RetainUntilDate" : UntilHeader, until);
     }
 
     public static RetentionMode ParseMode(string? text, S3Error error) => text switch
     {
         "GOVERNANCE" => RetentionMode.Governance,
         "COMPLIANCE" => RetentionMode.Compliance,
+        _ when error == S3Error.InvalidArgument =>
+            throw ApiErrors.InvalidArgument("Unknown wormMode directive.").WithArgument(ModeHeader, text),
         _ => throw new S3Exception(error, "A retention needs the mode GOVERNANCE or COMPLIANCE."),
     };
 

@@ -12,6 +12,8 @@ namespace Quorate.S3.Door.Notifications;
 /// <summary>Writes the messages of event notifications, in the format of Amazon S3.</summary>
 internal static class EventJson
 {
+    private const string EmptyETag = "d41d8cd98f00b204e9800998ecf8427e";
+
     // The default encoder would escape the plus signs of a key.
     private static readonly JsonSerializerOptions Options =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -28,14 +30,14 @@ internal static class EventJson
     }.ToJsonString(Options));
 
     /// <summary>Returns the message of an event.</summary>
-    public static RelayedEvent Of(BucketEvent one)
+    public static RelayedEvent Of(BucketEvent one, string region)
     {
         string request = $"{one.Origin.Request:X16}";
         var record = new JsonObject
         {
             ["eventVersion"] = one.Type < EventType.PutTags ? "2.1" : "2.3",
             ["eventSource"] = "aws:s3",
-            ["awsRegion"] = "us-east-1",
+            ["awsRegion"] = region,
             ["eventTime"] = IsoTime.Format(one.Time.Wall),
             ["eventName"] = EventNames.Of(one.Type),
             ["userIdentity"] = new JsonObject { ["principalId"] = one.Origin.User },
@@ -64,9 +66,11 @@ internal static class EventJson
         var json = new JsonObject { ["key"] = key };
         bool isCreated = one.Type <= EventType.CompleteUpload;
         if (isCreated) { json["size"] = one.Size; }
-        if (isCreated || one.Type is EventType.PutTags or EventType.DeleteTags) { json["eTag"] = one.ETag; }
-        if (one.Version is { } version) { json["versionId"] = version.ToString(); }
-        json["sequencer"] = $"{one.Number:X16}";
+        bool isOfTags = one.Type is EventType.PutTags or EventType.DeleteTags;
+        if (isCreated || isOfTags) { json["eTag"] = one.ETag; }
+        if (one.Type == EventType.DeleteMarker) { json["eTag"] = EmptyETag; }
+        if (one.Version is { } version && !(isCreated && version.IsNull)) { json["versionId"] = version.ToString(); }
+        if (!isOfTags) { json["sequencer"] = $"{one.Number:X16}"; }
         return json;
     }
 }

@@ -7,7 +7,6 @@ using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Machine.Events;
 using Quorate.S3.Machine.Index;
-using Quorate.StateMachines.Transactions;
 
 namespace Quorate.S3.Door.Notifications;
 
@@ -61,26 +60,35 @@ internal static class NotificationHandlers
         var stored = new NotificationRules(
             [.. rules.Select(static one => one.Rule)], keyspace.Limits.MaxPendingEvents, response.Finish());
         if (ApiCall.IsTrue(call.Request.Header("x-amz-skip-destination-validation"))) { return stored.Encode(); }
+        List<(string Arn, RelayResult Result)> failures = [];
+        RelayedEvent test = EventJson.Test(call.Bucket.Name, call.Exchange.Now, call.Exchange.Id);
         foreach ((NotificationRule rule, string arn) in rules.DistinctBy(static one => one.Rule.Target))
         {
-            await SendTestAsync(call, relay, EventAccess.Outside(rule.Target), arn).ConfigureAwait(false);
+            RelayResult result = await relay
+                .SendAsync(EventAccess.Outside(rule.Target), [test], cursor: null, call.Exchange.Gone)
+                .ConfigureAwait(false);
+            if (result.Problem is not null) { failures.Add((arn, result)); }
+            if (result.IsTransient) { break; }
         }
 
-        return stored.Encode();
+        return failures.Count == 0 ? stored.Encode() : throw Refusal(failures);
     }
 
-    private static async ValueTask SendTestAsync(ApiCall call, IEventRelay relay, RelayTarget target, string arn)
+    private static S3Exception Refusal(List<(string Arn, RelayResult Result)> failures)
     {
-        RelayedEvent test = EventJson.Test(call.Bucket.Name, call.Exchange.Now, call.Exchange.Id);
-        RelayResult result =
-            await relay.SendAsync(target, [test], cursor: null, call.Exchange.Gone).ConfigureAwait(false);
-        if (result.Problem is not { } problem) { return; }
+        const string Wording = "Unable to validate the following destination configurations";
         var refusal = new S3Exception(
-            result.IsTransient ? S3Error.ServiceUnavailable : S3Error.InvalidArgument,
-            $"Unable to validate the following destination configurations: {arn}. {problem}")
+            failures[0].Result.IsTransient ? S3Error.ServiceUnavailable : S3Error.InvalidArgument,
+            $"{Wording}: {failures[0].Arn}. {failures[0].Result.Problem}")
         {
-            IsDenial = result.IsDenied,
+            Wording = Wording,
+            IsDenial = failures.Exists(static one => one.Result.IsDenied),
         };
-        throw refusal.With("ArgumentName1", arn).With("ArgumentValue1", problem);
+        foreach ((int i, (string arn, RelayResult result)) in failures.Index())
+        {
+            refusal.With($"ArgumentName{i + 1}", arn).With($"ArgumentValue{i + 1}", result.Problem!);
+        }
+
+        return refusal;
     }
 }

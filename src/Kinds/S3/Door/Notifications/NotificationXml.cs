@@ -67,7 +67,7 @@ internal sealed class NotificationXml(Func<string, string?> defaultKeyspaceOf, s
     private static S3Exception UnknownEvent(string name) => ApiErrors.InvalidArgument(
         $"The event is not supported for notifications: {name}. Select only events of changes, such as "
         + "s3:ObjectCreated:* and s3:ObjectRemoved:*. With mc, pass --event put,delete.")
-        .With("ArgumentName", "Event").With("ArgumentValue", name);
+        .WithArgument("Event", name);
 
     private static int ReadEvents(XmlInput element, XmlOutput response)
     {
@@ -93,9 +93,10 @@ internal sealed class NotificationXml(Func<string, string?> defaultKeyspaceOf, s
             {
                 "PREFIX" => "Prefix",
                 "SUFFIX" => "Suffix",
-                _ => throw ApiErrors.InvalidArgument("The name of a filter rule must be either prefix or suffix."),
+                _ => throw ApiErrors.InvalidArgument("filter rule name must be either prefix or suffix")
+                    .WithArgument("FilterRule.Name", rule.Value("Name")),
             };
-            if (!values.TryAdd(name, Limited(rule.Value("Value") ?? "", IndexLimits.KeyBytes, "A filter rule")))
+            if (!values.TryAdd(name, Limited(rule.Required("Value"), IndexLimits.KeyBytes, "A filter rule")))
             {
                 throw ApiErrors.InvalidArgument("A filter can have only one prefix rule and one suffix rule.");
             }
@@ -120,14 +121,14 @@ internal sealed class NotificationXml(Func<string, string?> defaultKeyspaceOf, s
             element.Name == "QueueConfiguration" ? ("QueueConfiguration", "Queue") : ("TopicConfiguration", "Topic");
         string arn = element.Only("Id", destination, "Event", "Filter").Required(destination);
         string id = element.Value("Id") is [_, ..] given ? Limited(given, IndexLimits.NameBytes, "An ID") : defaultId;
-        RelayTarget target = TargetOf(Limited(arn, MaxArnLength, "An ARN"));
+        RelayTarget target = TargetOf(Limited(arn, MaxArnLength, "An ARN"), destination);
         int events = ReadEvents(element, response.Open(name).Add("Id", id).Add(destination, arn));
         (string prefix, string suffix) = ReadFilter(element.Child("Filter"), response);
         response.Close();
         return (new(id, events, prefix, suffix, target), arn);
     }
 
-    private RelayTarget TargetOf(string arn)
+    private RelayTarget TargetOf(string arn, string element)
     {
         if (arn.Split(':', 6) is ["arn", ['a', 'w', 's', ..], var service, _, var account, [_, ..] name]
             && defaultKeyspaceOf(service) is { } keyspace)
@@ -141,10 +142,14 @@ internal sealed class NotificationXml(Func<string, string?> defaultKeyspaceOf, s
             }
         }
 
-        throw ApiErrors.InvalidArgument(
+        var refusal = new S3Exception(
+            S3Error.InvalidArgument,
             "The ARN names no destination of this server. Use arn:aws:sqs:REGION:KEYSPACE:QUEUE, "
             + "arn:aws:sns:REGION:KEYSPACE:TOPIC or "
             + "arn:aws:kafka:REGION:KEYSPACE:TOPIC. An account id in place of KEYSPACE selects the default keyspace.")
-            .With("ArgumentName", "Destination").With("ArgumentValue", arn);
+        {
+            Wording = "The ARN could not be parsed",
+        };
+        throw refusal.WithArgument(element, arn);
     }
 }

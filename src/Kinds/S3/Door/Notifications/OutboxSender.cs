@@ -2,6 +2,7 @@ using Quorate.Core;
 using Quorate.Doors.Common;
 using Quorate.Doors.Transactions;
 using Quorate.Node.Logging;
+using Quorate.S3.Door.Api.Handlers;
 using Quorate.S3.Door.Upkeep;
 using Quorate.S3.Machine.Events;
 using Quorate.S3.Machine.Index;
@@ -60,7 +61,7 @@ internal sealed class OutboxSender(NotificationRelay relay, Keyspace map)
         for (int i = 0; i < MaxBatchesOfRun && relay.Leads(map.Shard); i++)
         {
             stop.ThrowIfCancellationRequested();
-            if (relay.Read(map.Shard, view => NextBatch(view, outbox)) is not [var (first, sender), ..] batch)
+            if (relay.Read(map.Shard, view => NextBatch(view, outbox)) is not [var (first, _, sender), ..] batch)
             {
                 break;
             }
@@ -74,7 +75,8 @@ internal sealed class OutboxSender(NotificationRelay relay, Keyspace map)
             BucketEvent[] events = [.. batch.Select(static one => one.Event)];
             var cursor = new RelayCursor(outbox.Key.ToBytes(), first.Number, events[^1].Number);
             RelayResult result = await relay.Targets
-                .SendAsync(sender, [.. events.Select(EventJson.Of)], cursor, stop).ConfigureAwait(false);
+                .SendAsync(sender, [.. batch.Select(static one => EventJson.Of(one.Event, one.Region))], cursor, stop)
+                .ConfigureAwait(false);
             if (result.Problem is null)
             {
                 (_position, _pause) = (result.Position, default);
@@ -88,11 +90,11 @@ internal sealed class OutboxSender(NotificationRelay relay, Keyspace map)
     }
 
     // The rights come from the view that has the events, so no event after a revocation can pass.
-    private List<(BucketEvent Event, RelayTarget? Sender)> NextBatch(IReadView view, Outbox outbox)
+    private List<(BucketEvent Event, string Region, RelayTarget? Sender)> NextBatch(IReadView view, Outbox outbox)
     {
         int chars = 0;
         var access = new EventAccess(view, map.Shard, relay.Policies, relay.Node.Level);
-        List<(BucketEvent Event, RelayTarget? Sender)> batch = [];
+        List<(BucketEvent Event, string Region, RelayTarget? Sender)> batch = [];
         foreach (BucketEvent one in outbox.Events(view, _position, _batchSize))
         {
             RelayTarget? sender = access.SenderOf(outbox.Key.Target, one);
@@ -102,7 +104,9 @@ internal sealed class OutboxSender(NotificationRelay relay, Keyspace map)
                 break;
             }
 
-            batch.Add((one, sender));
+            bool isSameBucket = batch.Count > 0 && batch[^1].Event.Bucket == one.Bucket;
+            string region = isSameBucket ? batch[^1].Region : Regions.Of(view, BucketQueries.Find(view, one.Bucket));
+            batch.Add((one, region, sender));
         }
 
         return batch;

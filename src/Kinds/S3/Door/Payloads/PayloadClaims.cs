@@ -14,8 +14,9 @@ internal sealed class PayloadClaims
 
     private const string ChecksumPrefix = "x-amz-checksum-";
 
-    private readonly byte[]? _md5;
+    private readonly string? _md5;
     private readonly string? _sha256;
+    private readonly bool _isPart;
     private string? _checksum;
     private bool _hasTrailer;
 
@@ -35,9 +36,10 @@ internal sealed class PayloadClaims
             : request.Header("x-amz-decoded-content-length") is not { } decoded ? null
             : HttpSyntax.Number(decoded)
                 ?? throw new S3Exception(S3Error.InvalidArgument, "x-amz-decoded-content-length is not a number.");
-        if (request.Header("content-md5") is { } md5)
+        (_md5, _isPart) = (request.Header("content-md5"), request.Query("partNumber") is not null);
+        if (_md5 is not null && FromBase64(_md5, ChecksumMethod.Md5.Bytes) is null)
         {
-            _md5 = FromBase64(md5, 16) ?? throw new S3Exception(S3Error.InvalidDigest);
+            throw new S3Exception(S3Error.InvalidDigest).With("Content-MD5", _md5);
         }
 
         ReadChecksum(request);
@@ -69,9 +71,11 @@ internal sealed class PayloadClaims
             throw new S3Exception(S3Error.XAmzContentSHA256Mismatch);
         }
 
-        if (_md5 is not null && !_md5.AsSpan().SequenceEqual(digests.Md5))
+        if (_md5 is not null && !Convert.FromBase64String(_md5).AsSpan().SequenceEqual(digests.Md5))
         {
-            throw new S3Exception(S3Error.BadDigest, "The body does not match its Content-MD5 header.");
+            throw new S3Exception(S3Error.BadDigest)
+                .With("ExpectedDigest", _isPart ? _md5 : Convert.ToHexStringLower(Convert.FromBase64String(_md5)))
+                .With("CalculatedDigest", Convert.ToBase64String(digests.Md5));
         }
 
         if (trailer?.Name != (_hasTrailer ? Algorithm!.Header : null))
@@ -79,12 +83,15 @@ internal sealed class PayloadClaims
             throw new S3Exception(S3Error.MalformedTrailerError, "The trailer differs from the x-amz-trailer header.");
         }
 
-        if ((trailer?.Value ?? _checksum) is { } claimed
-            && !digests.Checksum!.Value.AsSpan().SequenceEqual(FromBase64(claimed, Algorithm!.Bytes)))
-        {
-            throw new S3Exception(S3Error.BadDigest, $"The body does not match its {Algorithm.Name} checksum.");
-        }
+        if ((trailer?.Value ?? _checksum) is not { } text) { return; }
+        byte[] claimed = FromBase64(text, Algorithm!.Bytes)
+            ?? throw new S3Exception(S3Error.InvalidRequest, $"Value for {Algorithm.Header} header is invalid.");
+        if (!digests.Checksum!.Value.AsSpan().SequenceEqual(claimed)) { throw Mismatch(Algorithm.Name); }
     }
+
+    /// <summary>Returns the error for a wrong checksum.</summary>
+    public static S3Exception Mismatch(string algorithm) =>
+        new(S3Error.BadDigest, $"The {algorithm} you specified did not match the calculated checksum.");
 
     private static byte[]? FromBase64(string text, int length)
     {
@@ -102,7 +109,9 @@ internal sealed class PayloadClaims
             if (!isTrailer && !isValue) { continue; }
             if (Algorithm is not null)
             {
-                throw new S3Exception(S3Error.InvalidRequest, "A request can have only one checksum.");
+                throw new S3Exception(
+                    S3Error.InvalidRequest,
+                    "Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed.");
             }
 
             Algorithm = ChecksumMethod.OfHeader(isTrailer ? value : name) ?? throw UnknownAlgorithm();

@@ -42,6 +42,9 @@ public enum BucketDocument
 
     /// <summary>The rules for event notifications. It is the only document that the index interprets.</summary>
     Notifications = 7,
+
+    /// <summary>The LocationConstraint, if any. It needs <see cref="FeatureLevel.BucketRegions"/>.</summary>
+    Location = 8,
 }
 
 /// <summary>A document of a bucket.</summary>

@@ -61,7 +61,7 @@ public sealed record CreateBucketWithDocuments(
 
     internal override IndexReply Apply(IndexState state)
     {
-        if (!Documents.All(static document => Enum.IsDefined(document.Kind))) { return new(IndexStatus.Malformed); }
+        if (!Documents.All(one => SetDocument.IsKnown(state, one.Kind))) { return new(IndexStatus.Malformed); }
         if (Bucket.Apply(state) is { Status: not IndexStatus.Ok } refusal) { return refusal; }
         foreach ((BucketDocument kind, byte[] bytes) in Documents)
         {
@@ -144,6 +144,9 @@ public sealed record SetDocument(BucketRef Bucket, BucketDocument Document, Read
         new(BucketRef.Read(ref from), (BucketDocument)from.U8(),
             from.Raw(from.Count(IndexLimits.ValueBytes)).ToArray());
 
+    internal static bool IsKnown(IndexState state, BucketDocument document) =>
+        document == BucketDocument.Location ? state.Level >= FeatureLevel.BucketRegions : Enum.IsDefined(document);
+
     internal static bool IsWellFormed(BucketDocument document, ReadOnlyMemory<byte> bytes) =>
         document != BucketDocument.Notifications || NotificationRules.Decode(bytes) is not null;
 
@@ -155,7 +158,7 @@ public sealed record SetDocument(BucketRef Bucket, BucketDocument Document, Read
 
     internal override IndexReply Apply(IndexState state, Bucket bucket)
     {
-        if (!Enum.IsDefined(Document) || !(Bytes.IsEmpty || IsWellFormed(Document, Bytes)))
+        if (!IsKnown(state, Document) || !(Bytes.IsEmpty || IsWellFormed(Document, Bytes)))
         {
             return new(IndexStatus.Malformed);
         }

@@ -71,8 +71,18 @@ public sealed record CompleteUpload(
 
         IndexStatus status = Choose(state.Store, content, out List<Part> chosen, out List<Part> unlisted);
         if (status != IndexStatus.Ok) { return new(status); }
-        if (etag is null || ChecksumOf(upload, chosen) is not { } checksum) { return new(IndexStatus.InvalidPart); }
-        if (!IsExpected(checksum)) { return new(IndexStatus.BadDigest); }
+        ObjectChecksum? implied =
+            upload.Algorithm == ChecksumAlgorithm.None && state.Level >= FeatureLevel.DefaultChecksums
+                ? MultipartDigests.ChecksumOf(ChecksumAlgorithm.Crc64Nvme, isFullObject: true, chosen)
+                : null;
+        if (etag is null || (implied ?? ChecksumOf(upload, chosen)) is not { } checksum)
+        {
+            return new(IndexStatus.InvalidPart);
+        }
+
+        // Like S3, it ignores an expected checksum of an algorithm that the upload has not chosen.
+        bool isComparable = implied is null || Checksum.Algorithm == checksum.Algorithm;
+        if (isComparable && !IsExpected(checksum)) { return new(IndexStatus.BadDigest); }
         long size = chosen.Sum(static part => part.Size);
         if (Size is not null && Size != size) { return new(IndexStatus.WrongSize); }
         ObjectVersion? current = ObjectQueries.Current(state.Store, bucket, Key);

@@ -44,9 +44,17 @@ public sealed record DeleteObjects(BucketRef Bucket, ImmutableArray<DeleteTarget
         }
 
         if (found is not null && !target.Conditions.AreMetBy(found)) { return new(IndexStatus.PreconditionFailed); }
+        bool isMissingKey = found is null && target.Version is null && state.Level >= FeatureLevel.MissingKeyDeletes;
+        if (isMissingKey && target.Conditions.IfMatch is not null) { return new(IndexStatus.NoSuchKey); }
         if (target.Version is null && bucket.Versioning != Versioning.Off)
         {
             return state.Versions.AddMarker(bucket, target.Key, marker is null ? found : null, EventType.DeleteMarker);
+        }
+
+        if (isMissingKey)
+        {
+            if (state.Events.IsBlocked(bucket, EventType.Delete, target.Key)) { return new(IndexStatus.OutboxFull); }
+            state.Events.Record(bucket, EventType.Delete, new(target.Key));
         }
 
         if (found is null) { return new(IndexStatus.Ok); }

@@ -36,6 +36,7 @@ public static class IndexDump
     {
         RowKind.History or RowKind.Outbox or RowKind.Event => FeatureLevel.BucketNotifications,
         RowKind.Document when row[^1] == (byte)BucketDocument.Notifications => FeatureLevel.BucketNotifications,
+        RowKind.Document when row[^1] == (byte)BucketDocument.Location => FeatureLevel.BucketRegions,
         _ => FeatureLevel.First,
     };
 

@@ -83,7 +83,7 @@ public enum IndexStatus
 }
 
 /// <summary>The result of deleting one key or version.</summary>
-/// <param name="Status">Ok, also if there was nothing to delete; PreconditionFailed; Locked; or OutboxFull.</param>
+/// <param name="Status">Ok, also if there was nothing to delete; or the reason for a refusal.</param>
 /// <param name="Marker">The delete marker that was added or removed, if any.</param>
 public readonly record struct DeleteResult(IndexStatus Status, VersionId? Marker = null);
 

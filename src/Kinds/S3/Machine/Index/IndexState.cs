@@ -12,7 +12,6 @@ internal sealed class IndexState
     private readonly SortedList<ulong, (Bucket Bucket, BucketUsage Usage)> _usage = [];
     private IndexHead _storedHead;
     private HistoryEpoch _history;
-    private int _level;
     private Bucket? _lastBucket;
 
     public IndexState()
@@ -37,6 +36,9 @@ internal sealed class IndexState
     public IStoreWriter Store { get; private set; } = null!;
 
     public IndexHead Head { get; set; }
+
+    /// <summary>The feature level of the current command.</summary>
+    public int Level { get; private set; }
 
     public Moment Now { get; private set; }
 
@@ -63,7 +65,7 @@ internal sealed class IndexState
     }
 
     public void Begin(IStoreWriter store, Moment now, IndexCaller caller, long grace, int level = FeatureLevel.First) =>
-        (Store, Now, Caller, GraceEnd, _level) = (store, now, caller, now.Clock + grace, level);
+        (Store, Now, Caller, GraceEnd, Level) = (store, now, caller, now.Clock + grace, level);
 
     public void Finish(IStoreWriter store)
     {
@@ -92,7 +94,7 @@ internal sealed class IndexState
     public ulong NextVisibleSequence()
     {
         ulong next = NextSequence();
-        while (_level >= FeatureLevel.BucketSettings && next % 16 < 10) { next = NextSequence(); }
+        while (Level >= FeatureLevel.BucketSettings && next % 16 < 10) { next = NextSequence(); }
         return next;
     }
 

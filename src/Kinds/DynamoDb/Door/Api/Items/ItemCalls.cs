@@ -47,7 +47,7 @@ internal static class ItemCalls
         string name = request.TableName();
         var capacity = ConsumedCapacity.Of(request);
         bool wantsMetrics = CollectionMetrics.AreWanted(request);
-        ItemWrite write = ItemRequests.ReadWrite(call, name, request, action, ReadReturns(request)).Write;
+        ItemWrite write = ReadWrite(call, name, request, action);
 
         TableDefinition table = await call.TableAsync(name).ConfigureAwait(false);
         write = write with { TableId = table.Id };
@@ -63,6 +63,19 @@ internal static class ItemCalls
         if (wantsMetrics) { CollectionMetrics.WriteOne(call.Json, new(table, write)); }
         capacity?.AddWrite(table, reply);
         capacity?.WriteOne(call.Json);
+    }
+
+    // Unlike batches and transactions, these calls report bad values and expressions as their validator's findings.
+    private static ItemWrite ReadWrite(TableCall call, string table, Parameters request, WriteAction action)
+    {
+        try
+        {
+            return ItemRequests.ReadWrite(call, table, request, action, ReadReturns(request)).Write;
+        }
+        catch (ValidationException invalid)
+        {
+            throw DynamoDbException.Validation(Parameters.Counted([invalid.GetBaseException().Message]));
+        }
     }
 
     // These calls may resume on a thread of the node, which must not spend long on a response.

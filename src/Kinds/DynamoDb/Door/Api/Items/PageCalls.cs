@@ -31,8 +31,7 @@ internal static class PageCalls
         call.RequireRead(name);
         TableDefinition table = await call.TableAsync(name).ConfigureAwait(false);
         IndexDefinition? index = page.IndexIn(table);
-        (KeyElement partition, KeyElement? sort) = index?.Key ?? table.Key;
-        var key = page.Expressions.BindKey(partition.Name, partition.Type, sort?.Name, sort?.Type ?? default);
+        var key = page.Expressions.BindKey(index?.Key ?? table.Key);
         await ReadAsync(call, table, page, page.ApplyTo(new QueryPage(table.Id, key, isBackward), index))
             .ConfigureAwait(false);
     }

@@ -31,7 +31,7 @@ internal sealed class PageRequest
         Expressions = RequestExpressions.Parse(request.Json, kinds | ExpressionKinds.Projection);
 
         string source = request.Has("AttributesToGet") ? "AttributesToGet" : "ProjectionExpression";
-        ItemRequests.ThrowIfInvalid((_select, Expressions.Projection) switch
+        string? problem = (_select, Expressions.Projection) switch
         {
             (Specific, null) =>
                 $"Must specify the AttributesToGet or ProjectionExpression when choosing to get {Specific}",
@@ -40,7 +40,9 @@ internal sealed class PageRequest
             (AllProjected, _) when _index is null =>
                 $"{AllProjected} can be used only when Querying using an IndexName",
             _ => null,
-        });
+        };
+        bool isCounted = problem is not null && kinds.HasFlag(ExpressionKinds.KeyCondition);
+        ItemRequests.ThrowIfInvalid(isCounted ? Parameters.Counted([problem!]) : problem);
     }
 
     /// <summary>The counter of capacity, if the request asks for one.</summary>

@@ -127,7 +127,10 @@ internal static class TransactionCalls
     {
         foreach ((int index, (TableDefinition table, Item key, _)) in keys.Index())
         {
-            if (ItemRules.CheckKey(table, key) is { } problem) { throw Cancellation.OfKey(index, keys.Count, problem); }
+            if (ItemRules.CheckKey(table, key) is not { } problem) { continue; }
+            throw key.Count == table.Key.Names.Count() && table.Key.Names.Any(name => key[name] is { Size: 0 })
+                ? DynamoDbException.Validation(problem)
+                : Cancellation.OfKey(index, keys.Count, problem);
         }
 
         if (keys.DistinctBy(static key => (key.Table.Id, key.Key)).Count() == keys.Count) { return; }

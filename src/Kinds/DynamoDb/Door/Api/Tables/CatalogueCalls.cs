@@ -43,7 +43,7 @@ internal static class CatalogueCalls
         TableReply reply =
             await call.Keyspace.Store.ChangeTableAsync(call, new DeleteTable(table.Id)).ConfigureAwait(false);
         if (reply.Status != ReplyStatus.Ok) { throw Definitions.Missing(name); }
-        new TableDescription(call, table).WriteDeleted();
+        new TableDescription(call, table) { IsTransient = true }.WriteDeleted();
     }
 
     private static async ValueTask<Dictionary<long, (long, long)>> MeasureAsync(TableCall call, TableDefinition table)

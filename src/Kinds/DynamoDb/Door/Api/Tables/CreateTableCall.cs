@@ -24,8 +24,8 @@ internal static class CreateTableCall
         var creator = new Tag(Creator, $"{invocation?.Request:x}");
         if (invocation is not null) { table = table with { Settings = table.Settings.Add(creator) }; }
 
-        TableReply reply =
-            await call.Keyspace.Store.ChangeTableAsync(call, new CreateTable(table)).ConfigureAwait(false);
+        var create = new CreateTable(call.Storable(table));
+        TableReply reply = await call.Keyspace.Store.ChangeTableAsync(call, create).ConfigureAwait(false);
         if (reply.Status == ReplyStatus.TooMany)
         {
             throw new DynamoDbException(
@@ -37,7 +37,7 @@ internal static class CreateTableCall
             throw new DynamoDbException("ResourceInUseException", $"Table already exists: {table.Name}");
         }
 
-        new TableDescription(call, reply.Table!).Write("TableDescription");
+        new TableDescription(call, reply.Table!) { IsTransient = true }.Write("TableDescription");
     }
 
     /// <summary>Validates a request, and returns its table.</summary>

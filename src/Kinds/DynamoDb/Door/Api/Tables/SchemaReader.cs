@@ -62,9 +62,10 @@ internal sealed class SchemaReader
     }
 
     /// <summary>Reads the KeySchema of a table or an index.</summary>
-    public KeySchema ReadKey(Parameters owner, bool isOfTable)
+    public KeySchema ReadKey(Parameters owner, bool isOfTable, bool mayBeComposite = false)
     {
-        (string Name, string Role)[] keys = ReadKeyElements(owner);
+        (string Name, string Role)[] keys = ReadKeyElements(owner, mayBeComposite ? 2 * KeySchema.MaxAttributes : 2);
+        int partitions = keys.Count(static key => key.Role == "HASH");
         if (isOfTable && keys.Length > _attributes.Count)
         {
             throw DynamoDbException.Validation("Invalid KeySchema: Some index key attribute have no definition");
@@ -73,8 +74,14 @@ internal sealed class SchemaReader
         string? problem = keys switch
         {
             [(_, not "HASH"), ..] => "Invalid KeySchema: The first KeySchemaElement is not a HASH key type",
-            [_, (_, not "RANGE")] => "Invalid KeySchema: The second KeySchemaElement is not a RANGE key type",
-            [var first, var second] when first.Name == second.Name =>
+            [_, (_, not "RANGE")] when !mayBeComposite =>
+                "Invalid KeySchema: The second KeySchemaElement is not a RANGE key type",
+            _ when keys.Skip(partitions).Any(static key => key.Role == "HASH") =>
+                "Invalid KeySchema: All HASH key attributes must precede RANGE key attributes in the KeySchema",
+            _ when Math.Max(partitions, keys.Length - partitions) > KeySchema.MaxAttributes =>
+                "Invalid KeySchema: The KeySchema exceeds the maximum allowed number of "
+                + $"{(partitions > KeySchema.MaxAttributes ? "HASH" : "RANGE")} key attributes",
+            _ when keys.DistinctBy(static key => key.Name).Count() < keys.Length =>
                 "Both the Hash Key and the Range Key element in the KeySchema have the same name",
             _ => null,
         };
@@ -84,7 +91,8 @@ internal sealed class SchemaReader
             "Some index key attributes are not defined in AttributeDefinitions. "
             + $"Keys: [{string.Join(", ", keys.Select(static key => key.Name))}], "
             + $"AttributeDefinitions: [{NamesOf(_attributes)}]");
-        return new(Defined(keys[0].Name), keys.Length > 1 ? Defined(keys[1].Name) : null);
+        ImmutableArray<KeyElement> elements = [.. keys.Select(key => Defined(key.Name))];
+        return new(elements[..partitions], elements[partitions..]);
     }
 
     /// <summary>Reads a new index.</summary>
@@ -96,7 +104,7 @@ internal sealed class SchemaReader
         string[] included = projection?.Strings("NonKeyAttributes", 1, MaxIncludedPerIndex, MaxNameLength) ?? [];
         Throughput throughput = isGlobal ? Billing.ReadThroughput(index) ?? default : default;
         index.Check();
-        KeySchema key = ReadKey(index, isOfTable: false);
+        KeySchema key = ReadKey(index, isOfTable: false, mayBeComposite: isGlobal);
 
         string? problem = (type, included) switch
         {
@@ -134,14 +142,14 @@ internal sealed class SchemaReader
     private static string? ReadName(Parameters element) =>
         element.Require("AttributeName").String("AttributeName", 1, MaxNameLength);
 
-    private static (string Name, string Role)[] ReadKeyElements(Parameters owner)
+    private static (string Name, string Role)[] ReadKeyElements(Parameters owner, int max)
     {
         (string Name, string Role)[] keys =
         [
             .. owner.Require("KeySchema").Objects("KeySchema", 1, MaxListLength).Select(static key =>
                 (ReadName(key)!, key.Require("KeyType").Choice("KeyType", "HASH", "RANGE")!)),
         ];
-        if (Parameters.LengthRule(keys.Length, 0, 2) is { } rule)
+        if (Parameters.LengthRule(keys.Length, 0, max) is { } rule)
         {
             var elements = keys.Select(static key => $"KeySchemaElement(attributeName={key.Name}, keyType={key.Role})");
             owner.Violate("KeySchema", $"[{string.Join(", ", elements)}]", rule);

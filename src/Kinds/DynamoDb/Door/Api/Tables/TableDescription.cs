@@ -13,6 +13,9 @@ internal sealed class TableDescription(
     // What DynamoDB reports for a new on-demand table.
     private static readonly Throughput DefaultWarmThroughput = new(12_000, 4000);
 
+    /// <summary>True for CreateTable and DeleteTable, which show only a warm throughput that was set.</summary>
+    public bool IsTransient { get; init; }
+
     private Utf8JsonWriter Json => call.Json;
 
     private double CreatedSeconds => table.Created / 1000.0;
@@ -21,8 +24,8 @@ internal sealed class TableDescription(
     public static void WriteKey(Utf8JsonWriter json, KeySchema key)
     {
         json.WriteStartArray("KeySchema");
-        WriteAttribute(json, key.Partition, "KeyType", "HASH");
-        if (key.Sort is { } sort) { WriteAttribute(json, sort, "KeyType", "RANGE"); }
+        foreach (KeyElement element in key.Partitions) { WriteAttribute(json, element, "KeyType", "HASH"); }
+        foreach (KeyElement element in key.Sorts) { WriteAttribute(json, element, "KeyType", "RANGE"); }
         json.WriteEndArray();
     }
 
@@ -168,12 +171,12 @@ internal sealed class TableDescription(
             Json.WriteEndObject();
         }
 
-        // Terraform waits for this status.
+        if (IsTransient && capacity.Warm == default) { return; }
         Throughput warm = Capacity.Complete(capacity.Warm, throughput == default ? DefaultWarmThroughput : throughput);
         Json.WriteStartObject("WarmThroughput");
         Json.WriteNumber("ReadUnitsPerSecond", warm.Read);
         Json.WriteNumber("WriteUnitsPerSecond", warm.Write);
-        Json.WriteString("Status", status);
+        Json.WriteString("Status", IsTransient && status != "DELETING" ? "UPDATING" : status); // Terraform polls it.
         Json.WriteEndObject();
     }
 }

@@ -17,6 +17,11 @@ internal static class PolicyParser
     public static BucketPolicy Parse(ReadOnlyMemory<byte> json, string bucket)
     {
         if (json.Length > MaxBytes) { throw Malformed($"A policy has at most {MaxBytes} bytes."); }
+        if (json.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{', ..])
+        {
+            throw Malformed("Policies must be valid JSON and the first byte must be '{'");
+        }
+
         try
         {
             using var document = JsonDocument.Parse(json, Options);
@@ -114,7 +119,7 @@ internal static class PolicyParser
     }
 
     private static JsonElement Field(JsonElement parent, string name) =>
-        parent.TryGetProperty(name, out JsonElement field) ? field : throw Malformed($"The field {name} is missing.");
+        parent.TryGetProperty(name, out JsonElement field) ? field : throw Malformed($"Missing required field {name}");
 
     private static JsonElement[] Items(JsonElement value) =>
         value.ValueKind != JsonValueKind.Array ? [value]

@@ -27,8 +27,7 @@ internal static class BucketEncryption
     public static ValueTask GetAsync(ApiCall call) => call.IsEncrypted
         ? call.SendAsync(new XmlOutput(Root).Open("Rule").Open(Default).Add("SSEAlgorithm", Algorithm).Close()
             .Add("BucketKeyEnabled", false))
-        : throw new S3Exception(S3Error.ServerSideEncryptionConfigurationNotFoundError)
-            .With("BucketName", call.Bucket.Name);
+        : throw new S3Exception(S3Error.ServerSideEncryptionConfigurationNotFoundError);
 
     /// <summary>Serves PutBucketEncryption. A bucket key concerns only KMS, so that element is ignored.</summary>
     public static async ValueTask PutAsync(ApiCall call)

@@ -8,14 +8,15 @@ namespace Quorate.S3.Door.Api.Handlers;
 /// <summary>CopyObject and UploadPartCopy.</summary>
 internal static class Copies
 {
-    private const string RangeHeader = "x-amz-copy-source-range";
+    // S3 gives a copy of a multipart object the ETag of a single part. That is worth rewriting a small object.
+    private const int MaxRewrittenParts = 12;
 
     /// <summary>Serves CopyObject.</summary>
     public static async ValueTask ObjectAsync(ApiCall call)
     {
-        if (call.Request.Header(RangeHeader) is not null)
+        if (call.Request.Header(ByteRange.CopyHeader) is not null)
         {
-            throw ApiErrors.InvalidArgument($"Only UploadPartCopy accepts {RangeHeader}.");
+            throw ApiErrors.InvalidArgument($"Only UploadPartCopy accepts {ByteRange.CopyHeader}.");
         }
 
         Source source = FindSource(call);
@@ -25,13 +26,18 @@ internal static class Copies
             && source.Name.Version is null && chosen is null && !ObjectSettings.OwnHeaders.Any(HasHeader)
             && call.Request.Header(BucketEncryption.Header) != BucketEncryption.Algorithm)
         {
-            throw ApiErrors.InvalidRequest("A copy of an object onto itself needs x-amz-metadata-directive: REPLACE.");
+            throw ApiErrors.InvalidRequest(
+                "This copy request is illegal because it is trying to copy an object to itself without changing the "
+                + "object's metadata, storage class, website redirect location or encryption attributes.");
         }
 
-        IndexReply reply = isInBucket && chosen is null && MayShare(call)
+        bool isRewritten = source.Version.PartCount > 0
+            && source.Version.Size <= MaxRewrittenParts * call.Exchange.Keyspace.Limits.MinPartBytes;
+        IndexReply reply = isInBucket && chosen is null && !isRewritten && MayShare(call)
             ? await ShareAsync(call, source).ConfigureAwait(false)
             : await StreamAsync(call, source, chosen ?? source.Version.Checksum.Algorithm).ConfigureAwait(false);
         ObjectWrites.Describe(call, reply, source.GivesTags ? source.Version.Tags : call.NewTags);
+        if (reply.Version is { IsNull: true }) { ObjectHeaders.WriteVersion(call.Response, reply.Version); }
         XmlOutput result = Result(call, "CopyObjectResult", reply);
         await call.SendAsync(result.Add("ChecksumType", StoredChecksums.TypeOf(reply.Checksum))).ConfigureAwait(false);
 
@@ -43,11 +49,12 @@ internal static class Copies
     {
         (int number, Upload upload, Source source) = (Uploads.PartNumber(call), Uploads.Find(call), FindSource(call));
         CheckConditions(call, source);
-        var range = ByteRange.OfCopy(call.Request.Header(RangeHeader), source.Version.Size);
+        var range = ByteRange.OfCopy(call.Request.Header(ByteRange.CopyHeader), source.Version.Size);
         using var copy = new StreamedCopy(call.Exchange, upload.Algorithm);
         NewBody body = await copy.RunAsync(source.Version, range, call.Bucket).ConfigureAwait(false);
         IndexReply reply = await call.CommitAsync(
             () => new PutPart(call.Bucket.Ref, call.Key, upload.Id, number, body), body.Stored).ConfigureAwait(false);
+        if (upload.Algorithm == ChecksumAlgorithm.None) { reply = reply with { Checksum = default }; }
         await call.SendAsync(Result(call, "CopyPartResult", reply with { SourceVersion = source.Id }))
             .ConfigureAwait(false);
     }
@@ -82,7 +89,7 @@ internal static class Copies
             ReplacesHeaders = CopySource.ReplacesHeaders(call.Request),
             ReplacesTags = !source.GivesTags || !call.Allows(S3Action.PutObjectTagging),
             Conditions = ConditionHeaders.OfWrite(call.Request),
-            SourceConditions = ConditionHeaders.OfSource(call.Request),
+            SourceConditions = ConditionHeaders.OfSource(call.Exchange),
         };
     }
 
@@ -116,9 +123,11 @@ internal static class Copies
         if (found is not { IsMarker: false })
         {
             if (found is null || name.Version is null) { access.RequireSightOfAbsence(name.Key); }
-            throw found is not null && name.Version is not null
-                ? ApiErrors.InvalidRequest("The source of a copy cannot be a delete marker.")
-                : ApiErrors.Of(ObjectQueries.WhyMissing(found, name.Version)).With("Key", name.Key);
+            throw name.Version is not { } version ? new S3Exception(S3Error.NoSuchKey).With("Key", name.Key)
+                : found is null
+                    ? new S3Exception(S3Error.NoSuchVersion).With("Key", name.Key).With("VersionId", $"{version}")
+                : ApiErrors.InvalidRequest(
+                    "The source of a copy request may not specifically refer to a delete marker by version id.");
         }
 
         bool wantsTags = call.Request.Query("uploadId") is null && !CopySource.ReplacesTags(call.Request);
@@ -130,7 +139,7 @@ internal static class Copies
 
     private static void CheckConditions(ApiCall call, Source source)
     {
-        Conditions conditions = ConditionHeaders.OfSource(call.Request);
+        Conditions conditions = ConditionHeaders.OfSource(call.Exchange);
         if (!conditions.AreMetBy(source.Version))
         {
             throw ConditionHeaders.Failure(conditions, source.Version, CopySource.Header + "-");
@@ -140,7 +149,7 @@ internal static class Copies
     private static XmlOutput Result(ApiCall call, string root, IndexReply reply)
     {
         ObjectHeaders.WriteVersion(call.Response, reply.SourceVersion, "x-amz-copy-source-version-id");
-        return new XmlOutput(root).AddTime("LastModified", reply.Time.Wall)
+        return new XmlOutput(root).AddSeconds("LastModified", reply.Time.Wall)
             .Add("ETag", ObjectHeaders.Quoted(reply.ETag)).AddChecksum(reply.Checksum);
     }
 

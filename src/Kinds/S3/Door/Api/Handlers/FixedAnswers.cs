@@ -1,21 +1,16 @@
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
+using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Handlers;
 
 /// <summary>The settings that have only one possible value here, and that clients ask for anyway.</summary>
 internal static class FixedAnswers
 {
-    /// <summary>The region that an empty location stands for.</summary>
-    public const string Region = "us-east-1";
-
     private const string FullControl = "FULL_CONTROL";
     private const string UserType =
         " xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xsi:type=\"CanonicalUser\"";
-
-    /// <summary>Serves GetBucketLocation.</summary>
-    public static ValueTask LocationAsync(ApiCall call) => call.SendAsync(new XmlOutput("LocationConstraint"));
 
     /// <summary>Serves GetBucketAcl and GetObjectAcl.</summary>
     public static ValueTask GetAclAsync(ApiCall call)
@@ -30,7 +25,13 @@ internal static class FixedAnswers
     /// <summary>Serves PutBucketAcl and PutObjectAcl. It accepts only the ACL that is in force already.</summary>
     public static async ValueTask PutAclAsync(ApiCall call)
     {
-        if (call.Key.Length > 0) { call.FindObject(); }
+        if (call.Key.Length > 0)
+        {
+            // Unlike other operations, this one refuses a delete marker even if the request names no version.
+            bool isMarker = ObjectQueries.Find(call.View, call.Bucket, call.Key, call.Version) is { IsMarker: true };
+            _ = isMarker ? throw new S3Exception(S3Error.MethodNotAllowed) : call.FindObject();
+        }
+
         XmlInput? acl = await call.TryReadXmlAsync("AccessControlPolicy").ConfigureAwait(false);
         if (acl is null && !AclHeaders.AreIn(call.Request))
         {

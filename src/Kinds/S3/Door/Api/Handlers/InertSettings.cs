@@ -27,7 +27,8 @@ internal static class InertSettings
     public static async ValueTask PutOwnershipAsync(ApiCall call)
     {
         XmlInput document = await call.ReadXmlAsync(OwnershipRoot).ConfigureAwait(false);
-        byte[] stored = OwnershipDocument(document.Child("Rule")?.Value("ObjectOwnership"), S3Error.MalformedXML);
+        byte[] stored = OwnershipDocument(document.Child("Rule")?.Value("ObjectOwnership"))
+            ?? throw XmlInput.Malformed($"The ownership must be {Enforced}, BucketOwnerPreferred or ObjectWriter.");
         if (stored.Length > 0) { call.RequireUpgrade($"ownership controls other than {Enforced}"); }
         await StoreAsync(call, 200, BucketDocument.Ownership, stored).ConfigureAwait(false);
     }
@@ -39,12 +40,12 @@ internal static class InertSettings
         return StoreAsync(call, 204, BucketDocument.Ownership, Encoding.ASCII.GetBytes(Deleted));
     }
 
-    /// <summary>Returns the document for a value of ObjectOwnership. That of a new bucket is empty.</summary>
-    public static byte[] OwnershipDocument(string? value, S3Error invalid) => value switch
+    /// <summary>Returns the document for an ObjectOwnership: empty for the default, and null if invalid.</summary>
+    public static byte[]? OwnershipDocument(string? value) => value switch
     {
         Enforced => [],
         "BucketOwnerPreferred" or "ObjectWriter" => Encoding.ASCII.GetBytes(value),
-        _ => throw new S3Exception(invalid, $"The ownership must be {Enforced}, BucketOwnerPreferred or ObjectWriter."),
+        _ => null,
     };
 
     /// <summary>Serves GetBucketAccelerateConfiguration.</summary>
@@ -56,6 +57,8 @@ internal static class InertSettings
     {
         byte[] stored = (await call.ReadXmlAsync(AccelerationRoot).ConfigureAwait(false)).Value("Status") switch
         {
+            not (null or Suspended) when call.Bucket.Name.Contains('.') => throw ApiErrors.InvalidRequest(
+                "S3 Transfer Acceleration is not supported for buckets with periods (.) in their names"),
             null => [],
             Suspended => Encoding.ASCII.GetBytes(Suspended),
             "Enabled" => throw ApiErrors.NotImplemented("transfer acceleration"),

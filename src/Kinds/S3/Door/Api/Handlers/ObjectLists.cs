@@ -20,9 +20,10 @@ internal sealed class ObjectLists
     {
         _isEncoded = call.Request.Query("encoding-type") switch
         {
-            null or "" => false,
+            null => false,
             "url" => true,
-            _ => throw ApiErrors.InvalidArgument("encoding-type must be url."),
+            var other => throw ApiErrors.InvalidArgument("Invalid Encoding Method specified in Request")
+                .WithArgument("encoding-type", other),
         };
         (_call, _xml) = (call, new(root));
     }
@@ -47,15 +48,17 @@ internal sealed class ObjectLists
         call.SendPageAsync(static one => new ObjectLists(one, "ListMultipartUploadsResult").ListUploads());
 
     private static string KeyIn(string token) =>
-        Base64Url.IsValid(token) && Base64Url.DecodeFromChars(token) is var key && System.Text.Unicode.Utf8.IsValid(key)
+        token != "" && Base64Url.IsValid(token) && Base64Url.DecodeFromChars(token) is var key
+        && System.Text.Unicode.Utf8.IsValid(key)
             ? Encoding.UTF8.GetString(key)
-            : throw ApiErrors.InvalidArgument("The continuation token is not valid.");
+            : throw ApiErrors.InvalidArgument("The continuation token provided is incorrect")
+                .WithArgument("continuation-token");
 
     private XmlOutput ListV1()
     {
         ListPage<ObjectVersion> page = Listings.Objects(_call.View, _call.Bucket, Begin(Text("marker")));
         AddKey("Marker", Text("marker")).Add("IsTruncated", page.IsTruncated);
-        if (page.IsTruncated) { AddKey("NextMarker", page.LastKey); }
+        if (page.IsTruncated && Text("delimiter") != "") { AddKey("NextMarker", page.LastKey); }
         foreach (ObjectVersion entry in page.Entries) { OpenEntry("Contents", entry, showsOwner: true).Close(); }
         return End(page.Prefixes);
     }
@@ -64,10 +67,9 @@ internal sealed class ObjectLists
     {
         if (Text("list-type") != "2") { throw ApiErrors.InvalidArgument("list-type must be 2."); }
         string? token = _call.Request.Query("continuation-token");
-        ListQuery query =
-            Begin(string.IsNullOrEmpty(token) ? Text("start-after") : KeyIn(ContinuationTokens.PositionOf(_call)));
+        ListQuery query = Begin(token is null ? Text("start-after") : KeyIn(ContinuationTokens.PositionOf(_call)));
         ListPage<ObjectVersion> page = Listings.Objects(_call.View, _call.Bucket, query);
-        AddKey("StartAfter", _call.Request.Query("start-after")).Add("ContinuationToken", token)
+        AddKey("StartAfter", token is null ? _call.Request.Query("start-after") : null).Add("ContinuationToken", token)
             .Add("KeyCount", page.Entries.Count + page.Prefixes.Count).Add("IsTruncated", page.IsTruncated);
         if (page.IsTruncated)
         {
@@ -83,14 +85,19 @@ internal sealed class ObjectLists
     private XmlOutput ListVersions()
     {
         (string key, string id) = (Text("key-marker"), Text("version-id-marker"));
-        if (key == "" && id != "") { throw ApiErrors.InvalidArgument("version-id-marker needs a key-marker."); }
+        if (key == "" && id != "")
+        {
+            throw ApiErrors.InvalidArgument("A version-id marker cannot be specified without a key marker.")
+                .WithArgument("version-id-marker", id);
+        }
+
         ListPage<ListedVersion> page =
             Listings.Versions(_call.View, _call.Bucket, Begin(key), id == "" ? null : ApiCall.ParseVersion(id));
         AddKey("KeyMarker", key).Add("VersionIdMarker", id).Add("IsTruncated", page.IsTruncated);
         if (page.IsTruncated)
         {
             AddKey("NextKeyMarker", page.LastKey)
-                .Add("NextVersionIdMarker", page.LastId is { } last ? new VersionId(last).ToString() : "");
+                .Add("NextVersionIdMarker", page.LastId is { } last ? new VersionId(last).ToString() : null);
         }
 
         foreach ((ObjectVersion entry, bool isLatest) in page.Entries)
@@ -107,15 +114,15 @@ internal sealed class ObjectLists
         (string key, string id) = (Text("key-marker"), Text("upload-id-marker"));
         UploadId? after = key == "" || id == "" ? null
             : UploadId.TryParse(id, out UploadId parsed) ? parsed
-            : throw ApiErrors.InvalidArgument("upload-id-marker is not valid.");
+            : throw ApiErrors.InvalidArgument("Invalid uploadId marker").WithArgument("upload-id-marker", id);
         ListPage<Upload> page = Listings.Uploads(_call.View, _call.Bucket, Begin(key, isOfUploads: true), after);
-        AddKey("KeyMarker", key).Add("UploadIdMarker", id).Add("IsTruncated", page.IsTruncated);
-        AddKey("NextKeyMarker", page.LastKey)
+        AddKey("KeyMarker", key).Add("UploadIdMarker", key == "" ? "" : id).Add("IsTruncated", page.IsTruncated);
+        AddKey("NextKeyMarker", page.IsTruncated || page.LastId is not null ? page.LastKey : "")
             .Add("NextUploadIdMarker", page.LastId is { } last ? new UploadId(last).ToString() : "");
         foreach (Upload upload in page.Entries)
         {
             _xml.Open("Upload");
-            Uploads.Describe(AddKey("Key", upload.Key), upload).AddTime("Initiated", upload.Created.Wall).Close();
+            Uploads.Describe(AddKey("Key", upload.Key), upload).AddSeconds("Initiated", upload.Created.Wall).Close();
         }
 
         return End(page.Prefixes);
@@ -126,7 +133,8 @@ internal sealed class ObjectLists
         int max = _call.PageSize(isOfUploads ? "max-uploads" : "max-keys");
         var query = new ListQuery(Text("prefix"), Text("delimiter"), after, max);
         _xml.Add(isOfUploads ? "Bucket" : "Name", _call.Bucket.Name);
-        AddKey("Prefix", query.Prefix).Add(isOfUploads ? "MaxUploads" : "MaxKeys", max);
+        AddKey("Prefix", isOfUploads && query.Prefix == "" ? null : query.Prefix)
+            .Add(isOfUploads ? "MaxUploads" : "MaxKeys", max);
         if (query.Delimiter != "") { AddKey("Delimiter", query.Delimiter); }
         if (_isEncoded) { _xml.Add("EncodingType", "url"); }
         return query;
@@ -135,9 +143,7 @@ internal sealed class ObjectLists
     private XmlOutput OpenEntry(string element, ObjectVersion entry, bool showsOwner)
     {
         _xml.Open(element);
-
-        // S3 lists whole seconds, and clients compare them with the Last-Modified header.
-        AddKey("Key", entry.Key).AddTime("LastModified", entry.Modified.Wall / 1000 * 1000);
+        AddKey("Key", entry.Key).AddSeconds("LastModified", entry.Modified.Wall);
         if (!entry.IsMarker)
         {
             _xml.Add("ETag", ObjectHeaders.Quoted(entry.ETag))

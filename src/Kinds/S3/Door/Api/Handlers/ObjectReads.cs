@@ -43,7 +43,7 @@ internal static class ObjectReads
     {
         (S3Exchange exchange, HttpResponse response) = (call.Exchange, call.Response);
         ObjectHeaders.Write(call, version);
-        if (!ConditionHeaders.Changed(call.Request).AreMetBy(version))
+        if (!ConditionHeaders.Changed(exchange).AreMetBy(version))
         {
             response.Begin(304, 0);
             return;
@@ -80,17 +80,27 @@ internal static class ObjectReads
     private static ByteRange? Select(ApiCall call, ObjectVersion version, out ObjectChecksum checksum)
     {
         string? header = ConditionHeaders.Range(call.Request, version);
-        checksum = header is null ? version.Checksum : default;
-        if (call.Request.Query("partNumber") is null) { return ByteRange.OfRead(header, version.Size); }
-        if (header is not null) { throw ApiErrors.InvalidRequest("A read cannot have both a Range and a partNumber."); }
-        int number = Uploads.PartNumber(call);
-        if (version.PartCount == 0 && number == 1) { return new(0, version.Size); }
-        if (number > version.PartCount) { throw new S3Exception(S3Error.InvalidPartNumber); }
+        ByteRange? range = call.Request.Query("partNumber") is null ? ByteRange.OfRead(header, version.Size)
+            : header is null ? new(0, version.Size)
+            : throw ApiErrors.InvalidRequest("Cannot specify both Range header and partNumber query parameter");
+        checksum = range?.Length < version.Size ? default : version.Checksum;
+        if (call.Request.Query("partNumber") is null) { return range; }
+        (int number, int count) = (Uploads.PartNumber(call), Math.Max(version.PartCount, 1));
+        if (number > count)
+        {
+            throw new S3Exception(S3Error.InvalidPartNumber)
+                .With("PartNumberRequested", number).With("ActualPartCount", count);
+        }
+
+        if (version.PartCount == 0) { return range; }
         Part part = ObjectQueries.PartByNumber(call.View, version.Content, number)!;
-        call.Response.Header("x-amz-mp-parts-count", version.PartCount);
-        checksum = checksum.IsNone ? default : part.Checksum;
+        call.Response.Header("x-amz-mp-parts-count", count);
+        checksum = HasChecksumsOfParts(version) ? part.Checksum : count == 1 ? checksum : default;
         return new(part.Offset, part.Size);
     }
+
+    private static bool HasChecksumsOfParts(ObjectVersion version) =>
+        version.Checksum is { IsNone: false, IsComposite: true };
 
     private static XmlOutput DescribeAttributes(ApiCall call)
     {
@@ -108,16 +118,21 @@ internal static class ObjectReads
         if (wanted.Contains("ETag")) { xml.Add("ETag", version.ETag); }
         if (wanted.Contains("Checksum") && StoredChecksums.TypeOf(version.Checksum) is { } type)
         {
-            xml.Open("Checksum").AddChecksum(version.Checksum).Add("ChecksumType", type).Close();
+            // Unlike the header, the element omits the number of parts.
+            ObjectChecksum checksum = version.Checksum with { Value = version.Checksum.Value.Split('-')[0] };
+            xml.Open("Checksum").AddChecksum(checksum).Add("ChecksumType", type).Close();
         }
 
         if (wanted.Contains("ObjectParts") && version.PartCount > 0)
         {
             xml.Open("ObjectParts").Add("PartsCount", version.PartCount);
-            foreach (Part part in Uploads.Page(call, version.Content, xml, arg => call.Request.Header("x-amz-" + arg)))
+            List<Part> parts = HasChecksumsOfParts(version)
+                ? Uploads.Page(call, version.Content, xml, name => call.Request.Header("x-amz-" + name))
+                : [];
+            foreach (Part part in parts)
             {
-                xml.Open("Part").Add("PartNumber", part.Number).Add("Size", part.Size)
-                    .AddChecksum(version.Checksum.IsNone ? default : part.Checksum).Close();
+                xml.Open("Part").Add("PartNumber", part.Number).Add("Size", part.Size).AddChecksum(part.Checksum)
+                    .Close();
             }
 
             xml.Close();

@@ -21,6 +21,7 @@ internal static class ObjectWrites
     {
         ObjectSettings settings = ObjectHeaders.Permitted(call, ObjectHeaders.Read(call));
         Conditions conditions = ConditionHeaders.OfWrite(call.Request);
+        call.Exchange.Body.Compute(call.Exchange.Body.Algorithm ?? StoredChecksums.Default);
         IndexReply reply = await ReceiveAsync(call, body =>
             new PutObject(call.Bucket.Ref, call.Key, body, ObjectHeaders.Permitted(call, settings), conditions))
             .ConfigureAwait(false);
@@ -40,7 +41,7 @@ internal static class ObjectWrites
         using (exchange.TimeChunks(sent.Length is null || sent.Length > exchange.Keyspace.Limits.InlineBytes))
         {
             body = (await writer.WriteAsync(call.View, call.Bucket, sent.Length, sent.ReadAsync).ConfigureAwait(false))
-                .WithDigests(sent.Md5, sent.Checksum);
+                .WithDigests(sent.Md5, sent.StoredChecksum);
         }
 
         return await call.CommitAsync(() => build(body), body.Stored).ConfigureAwait(false);

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Quorate.Doors.Http1;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
@@ -21,7 +20,11 @@ internal static class Uploads
             null => algorithm == ChecksumAlgorithm.Crc64Nvme,
             "FULL_OBJECT" when algorithm.Implementation() is { IsCrc: true } => true,
             "COMPOSITE" when algorithm is not (ChecksumAlgorithm.None or ChecksumAlgorithm.Crc64Nvme) => false,
-            _ => throw ApiErrors.InvalidRequest("The checksum type does not fit the checksum algorithm."),
+            _ when algorithm == ChecksumAlgorithm.None => throw ApiErrors.InvalidRequest(
+                $"The {StoredChecksums.TypeHeader} header can only be used with the "
+                + $"{StoredChecksums.AlgorithmHeader} header."),
+            var type => throw ApiErrors.InvalidRequest(
+                $"The {type} checksum type cannot be used with the {algorithm.LowerName()} checksum algorithm."),
         };
         IndexReply reply = await call.CommitAsync(() => new CreateUpload(
             call.Bucket.Ref, call.Key, ObjectHeaders.Permitted(call, settings), algorithm, isFullObject,
@@ -42,42 +45,21 @@ internal static class Uploads
     {
         ObjectWrites.RequireLength(call);
         (int number, Upload upload) = (PartNumber(call), Find(call));
-        if (upload.Algorithm.Implementation() is { } algorithm)
+        RequestBody sent = call.Exchange.Body;
+        var chosen = upload.Algorithm.Implementation();
+        if (chosen is not null && sent.Algorithm is { } given && given != chosen)
         {
-            call.Exchange.Body.Compute(algorithm);
-            if (call.Exchange.Body.Algorithm != algorithm)
-            {
-                throw ApiErrors.InvalidRequest($"The parts of this upload need the checksum {algorithm.Name}.");
-            }
+            throw ApiErrors.InvalidRequest(
+                $"Checksum Type mismatch occurred, expected checksum Type: {upload.Algorithm.LowerName()}, "
+                + $"actual checksum Type: {given.Name.ToLowerInvariant()}");
         }
 
+        sent.Compute(chosen ?? StoredChecksums.Default);
         IndexReply reply = await ObjectWrites.ReceiveAsync(
             call, body => new PutPart(call.Bucket.Ref, call.Key, upload.Id, number, body)).ConfigureAwait(false);
         call.Response.Header("ETag", ObjectHeaders.Quoted(reply.ETag));
-        StoredChecksums.Write(call.Response, reply.Checksum, type: null);
+        StoredChecksums.Write(call.Response, chosen is null ? StoredChecksums.Of(sent.Checksum) : reply.Checksum, null);
         await call.Response.SendAsync(200).ConfigureAwait(false);
-    }
-
-    /// <summary>Serves CompleteMultipartUpload. The index validates the parts, and recognizes a repetition.</summary>
-    public static async ValueTask CompleteAsync(ApiCall call)
-    {
-        const string SizeHeader = "x-amz-mp-object-size";
-        (HttpRequest request, UploadId id) = (call.Request, IdOf(call));
-        call.Exchange.Body.IgnoreChecksumHeaders();
-        var parts = ReadParts(call, await call.ReadXmlAsync("CompleteMultipartUpload").ConfigureAwait(false));
-        IndexReply reply = await call.CommitAsync(() =>
-            new CompleteUpload(call.Bucket.Ref, call.Key, id, parts, call.Exchange.Keyspace.Limits.MinPartBytes)
-            {
-                Conditions = ConditionHeaders.OfWrite(request),
-                Checksum = StoredChecksums.Given(call, algorithm => request.Header(algorithm.Header)),
-                Size = ApiCall.ParseNumber(request.Header(SizeHeader), SizeHeader),
-            }).ConfigureAwait(false);
-        ObjectWrites.Describe(call, reply, call.NewTags);
-        await call.SendAsync(new XmlOutput("CompleteMultipartUploadResult")
-            .Add("Location", $"{(call.Exchange.IsTls ? "https" : "http")}://{request.Header("host")}{request.RawPath}")
-            .Add("Bucket", call.Bucket.Name).Add("Key", Echo(call.Key)).Add("ETag", ObjectHeaders.Quoted(reply.ETag))
-            .AddChecksum(reply.Checksum).Add("ChecksumType", StoredChecksums.TypeOf(reply.Checksum)))
-            .ConfigureAwait(false);
     }
 
     /// <summary>Serves AbortMultipartUpload.</summary>
@@ -95,13 +77,16 @@ internal static class Uploads
     public static int PartNumber(ApiCall call) =>
         HttpSyntax.Number(call.Request.Query("partNumber")) is long number and >= 1 and <= IndexLimits.Parts
             ? (int)number
-            : throw ApiErrors.InvalidArgument($"partNumber must be a number from 1 to {IndexLimits.Parts}.");
+            : throw ApiErrors.InvalidArgument(
+                $"Part number must be an integer between 1 and {IndexLimits.Parts}, inclusive")
+                .WithArgument("partNumber", call.Request.Query("partNumber"));
 
     /// <summary>Adds the elements that describe an upload in listings.</summary>
     public static XmlOutput Describe(XmlOutput xml, Upload upload)
     {
-        xml.Add("UploadId", upload.Id.ToString()).AddUser("Initiator", upload.Owner).AddUser("Owner", upload.Owner)
-            .Add("StorageClass", StorageClasses.Of(upload.Settings.Headers));
+        xml.Add("UploadId", upload.Id.ToString()).AddUser("Owner", upload.Owner)
+            .Open("Initiator").Add("ID", Owners.IdOf(upload.Owner)).Add("DisplayName", Owners.IdOf(upload.Owner))
+            .Close().Add("StorageClass", StorageClasses.Of(upload.Settings.Headers));
         return upload.Algorithm.Implementation() is { Name: var name }
             ? xml.Add("ChecksumAlgorithm", name).Add("ChecksumType", StoredChecksums.TypeName(upload.IsFullObject))
             : xml;
@@ -121,31 +106,14 @@ internal static class Uploads
         long? Number(string name) => ApiCall.ParseNumber(argument(name), name);
     }
 
-    // XML 1.0 has no form for these characters, and a strict client would refuse the whole response.
-    private static string? Echo(string key) =>
+    /// <summary>Returns null for a key that XML 1.0 cannot hold, since a strict client would refuse it.</summary>
+    public static string? Echo(string key) =>
         key.All(static c => System.Xml.XmlConvert.IsXmlChar(c) || char.IsSurrogate(c)) ? key : null;
 
-    private static UploadId IdOf(ApiCall call) => UploadId.TryParse(call.Request.Query("uploadId"), out UploadId id)
+    /// <summary>Returns the id of the request's upload, or throws.</summary>
+    public static UploadId IdOf(ApiCall call) => UploadId.TryParse(call.Request.Query("uploadId"), out UploadId id)
         ? id
         : throw new S3Exception(S3Error.NoSuchUpload);
-
-    private static ImmutableArray<ListedPart> ReadParts(ApiCall call, XmlInput document) =>
-        document.All("Part").Count() is > 0 and <= IndexLimits.Parts
-            ? [.. document.All("Part").Select(part => ReadPart(call, part))]
-            : throw XmlInput.Malformed($"The document must list from 1 to {IndexLimits.Parts} parts.");
-
-    private static ListedPart ReadPart(ApiCall call, XmlInput part)
-    {
-        const int MaxDigestLength = 88; // SHA-512 in base64. The limit keeps the command below 2 MiB.
-        long number = part.Number("PartNumber") ?? throw XmlInput.Malformed("The element PartNumber is missing.");
-        string etag = part.Required("ETag").Trim().Trim('"');
-        ObjectChecksum checksum = StoredChecksums.Given(call, algorithm => part.Value(algorithm.Element));
-        return number is >= 1 and <= IndexLimits.Parts && IsShort(etag) && IsShort(checksum.Value)
-            ? new((int)number, etag, checksum)
-            : throw new S3Exception(S3Error.InvalidPart);
-
-        static bool IsShort(string? digest) => System.Text.Encoding.UTF8.GetByteCount(digest ?? "") <= MaxDigestLength;
-    }
 
     private static XmlOutput ListParts(ApiCall call)
     {
@@ -155,8 +123,9 @@ internal static class Uploads
         LifecycleHandlers.AnnounceAbort(call, upload.Created);
         foreach (Part part in Page(call, ObjectQueries.ContentOf(call.Bucket, upload.Id), xml, call.Request.Query))
         {
-            xml.Open("Part").Add("PartNumber", part.Number).AddTime("LastModified", part.Modified)
-                .Add("ETag", ObjectHeaders.Quoted(part.ETag)).Add("Size", part.Size).AddChecksum(part.Checksum).Close();
+            xml.Open("Part").Add("PartNumber", part.Number).AddSeconds("LastModified", part.Modified)
+                .Add("ETag", ObjectHeaders.Quoted(part.ETag)).Add("Size", part.Size)
+                .AddChecksum(upload.Algorithm == ChecksumAlgorithm.None ? default : part.Checksum).Close();
         }
 
         return xml;

@@ -52,6 +52,7 @@ internal static class AclHeaders
         "private" or "bucket-owner-full-control" or "bucket-owner-read" => Audience.Owner,
         "aws-exec-read" or "log-delivery-write" => Audience.Others,
         "public-read" or "public-read-write" or "authenticated-read" => Audience.Public,
-        _ => throw ApiErrors.InvalidArgument($"{Canned} must name a canned ACL, such as private or public-read."),
+        _ => throw ApiErrors.InvalidArgument($"{Canned} must name a canned ACL, such as private or public-read.")
+            .WithArgument(Canned, acl),
     };
 }

@@ -7,6 +7,9 @@ namespace Quorate.S3.Door.Api.Objects;
 /// <param name="Length">The number of bytes.</param>
 internal readonly record struct ByteRange(long Offset, long Length)
 {
+    /// <summary>The header with the range of a copy.</summary>
+    public const string CopyHeader = "x-amz-copy-source-range";
+
     /// <summary>The position after the last byte.</summary>
     public long End => Offset + Length;
 
@@ -20,7 +23,8 @@ internal readonly record struct ByteRange(long Offset, long Length)
         long end = first is not null && last < size ? last.Value + 1 : size;
         return offset < size
             ? new(offset, end - offset)
-            : throw Outside(416, size).WithHeader("Content-Range", $"bytes */{size}");
+            : throw new S3Exception(S3Error.InvalidRange).With("RangeRequested", header!).With("ActualObjectSize", size)
+                .WithHeader("Content-Range", $"bytes */{size}");
     }
 
     /// <summary>Reads x-amz-copy-source-range, which names both ends and is not clipped.</summary>
@@ -29,14 +33,16 @@ internal readonly record struct ByteRange(long Offset, long Length)
         if (header is null) { return new(0, size); }
         if (!TryParse(header, out long? first, out long? last) || first is null || last is null)
         {
-            throw ApiErrors.InvalidArgument("x-amz-copy-source-range must have the form bytes=FIRST-LAST.");
+            throw Invalid($"The {CopyHeader} value must be of the form bytes=first-last where first and last are the "
+                + "zero-based offsets of the first and last bytes to copy");
         }
 
-        return last < size ? new(first.Value, last.Value - first.Value + 1) : throw Outside(400, size);
-    }
+        return last < size ? new(first.Value, last.Value - first.Value + 1)
+            : first < size ? throw Invalid($"Range specified is not valid for source object of size: {size}")
+            : throw ApiErrors.InvalidRequest("The specified copy range is invalid for the source object size");
 
-    private static S3Exception Outside(int status, long size) =>
-        new(S3Error.InvalidRange with { Status = status }, $"The range is outside the object, which has {size} bytes.");
+        S3Exception Invalid(string message) => ApiErrors.InvalidArgument(message).WithArgument(CopyHeader, header);
+    }
 
     private static bool TryParse(ReadOnlySpan<char> header, out long? first, out long? last)
     {

@@ -21,10 +21,11 @@ internal sealed record CopySource(string Bucket, string Key, VersionId? Version)
 
         // S3 reads a plus sign as a space here, and s5cmd relies on that.
         string path = PercentEncoding.Decode(halves[0].Replace('+', ' '));
+        if (path.Split('/', 4) is ["http:" or "https:", "", _, var local]) { path = local; }
         return (path is ['/', .. var rest] ? rest : path).Split('/', 2) is [[_, ..] bucket, [_, ..] key]
             && bucket.Length <= IndexLimits.NameBytes && Encoding.UTF8.GetByteCount(key) <= IndexLimits.KeyBytes
                 ? new(bucket, key, ApiCall.ParseVersion(halves.ElementAtOrDefault(1)))
-                : throw ApiErrors.InvalidArgument($"{Header} must have the form BUCKET/KEY.");
+                : throw ApiErrors.InvalidArgument("Invalid copy source object key").WithArgument(Header, Header);
     }
 
     /// <summary>True if the copy takes its headers from the request.</summary>

@@ -89,7 +89,15 @@ internal static class ObjectHeaders
 
         foreach ((string name, string value) in version.Headers)
         {
-            if (name.StartsWith("x-amz-", StringComparison.Ordinal)) { response.Header(name, value); }
+            if (!name.StartsWith("x-amz-", StringComparison.Ordinal)) { continue; }
+            bool isEncoded = name.StartsWith(MetadataPrefix, StringComparison.Ordinal) && !call.Exchange.IsDashboard;
+            response.Header(name, isEncoded ? EncodedWords.Present(value) : value);
+        }
+
+        // A cache must not give a script a response that lacks CORS headers.
+        if (call.Bucket.Has(BucketDocument.Cors) && call.Request.Header("origin") is null)
+        {
+            response.Header("Vary", "Origin");
         }
 
         if (!version.Tags.IsEmpty && call.Allows(S3Action.GetObjectTagging))
@@ -102,6 +110,9 @@ internal static class ObjectHeaders
     private static string? Override(ApiCall call, string parameter) =>
         call.Request.Query(parameter) is not [_, ..] value ? null
         : call.Exchange.Caller.IsAnonymous ? throw ApiErrors.InvalidRequest($"{parameter} needs a signed request.")
+        : value.AsSpan().ContainsAnyExceptInRange('\0', '\xFF')
+            ? throw ApiErrors.InvalidArgument("Header value cannot be represented using ISO-8859-1.")
+                .WithArgument(parameter, value)
         : value;
 
     private static string? ValueOf(ObjectVersion version, string name)

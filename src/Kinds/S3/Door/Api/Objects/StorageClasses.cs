@@ -19,6 +19,6 @@ internal static class StorageClasses
         // Clients refuse to download an object of an archive class until it is restored.
         null or "" or Standard or "GLACIER" or "DEEP_ARCHIVE" => null,
         "REDUCED_REDUNDANCY" or "STANDARD_IA" or "ONEZONE_IA" or "INTELLIGENT_TIERING" or "GLACIER_IR" => name,
-        _ => throw new S3Exception(S3Error.InvalidStorageClass),
+        _ => throw new S3Exception(S3Error.InvalidStorageClass).With("StorageClassRequested", name),
     };
 }

@@ -15,8 +15,15 @@ internal static class StoredChecksums
     /// <summary>The header that says how the checksums of parts are combined.</summary>
     public const string TypeHeader = "x-amz-checksum-type";
 
+    /// <summary>The algorithm of an object whose upload names none.</summary>
+    public static Algorithm Default => Algorithm.Crc64Nvme;
+
     /// <summary>Returns the implementation of an algorithm, or null for none.</summary>
     public static Algorithm? Implementation(this ChecksumAlgorithm stored) => Algorithm.Find((int)stored);
+
+    /// <summary>Returns the name of an algorithm as errors spell it.</summary>
+    public static string LowerName(this ChecksumAlgorithm stored) =>
+        stored.Implementation()?.Name.ToLowerInvariant() ?? "null";
 
     /// <summary>Returns the protocol's name of a checksum type.</summary>
     public static string TypeName(bool isFullObject) => isFullObject ? "FULL_OBJECT" : "COMPOSITE";
@@ -28,7 +35,9 @@ internal static class StoredChecksums
     public static ChecksumAlgorithm? Chosen(ApiCall call)
     {
         if (call.Request.Header(AlgorithmHeader) is not { } name) { return null; }
-        Algorithm algorithm = Algorithm.Find(name) ?? throw ApiErrors.NotImplemented($"the checksum {name}");
+        Algorithm algorithm = Algorithm.Find(name) ?? throw ApiErrors.InvalidRequest(
+            "Checksum algorithm provided is unsupported. Please try again with any of the valid types: "
+            + "[CRC32, CRC32C, CRC64NVME, SHA1, SHA256]");
         RequireStorable(call, algorithm);
         return (ChecksumAlgorithm)algorithm.Id;
     }
@@ -39,14 +48,14 @@ internal static class StoredChecksums
         if (algorithm?.Id > Algorithm.Sha256.Id) { call.RequireUpgrade($"the checksum {algorithm.Name}"); }
     }
 
+    /// <summary>Returns a checksum in the form of the index.</summary>
+    public static ObjectChecksum Of(Checksum? checksum) => checksum is null
+        ? default
+        : new((ChecksumAlgorithm)checksum.Algorithm.Id, Convert.ToBase64String(checksum.Value));
+
     /// <summary>Adds the ETag and the checksum to a body.</summary>
-    public static NewBody WithDigests(this NewBody body, byte[] md5, Checksum? checksum) => body with
-    {
-        ETag = Convert.ToHexStringLower(md5),
-        Checksum = checksum is null
-            ? default
-            : new((ChecksumAlgorithm)checksum.Algorithm.Id, Convert.ToBase64String(checksum.Value)),
-    };
+    public static NewBody WithDigests(this NewBody body, byte[] md5, Checksum? checksum) =>
+        body with { ETag = Convert.ToHexStringLower(md5), Checksum = Of(checksum) };
 
     /// <summary>Returns the first checksum for which a client has given a value.</summary>
     public static ObjectChecksum Given(ApiCall call, Func<Algorithm, string?> valueOf)

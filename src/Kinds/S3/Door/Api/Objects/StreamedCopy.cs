@@ -14,7 +14,7 @@ internal sealed class StreamedCopy(S3Exchange exchange, ChecksumAlgorithm algori
 
     private readonly ObjectReader _reader = new(exchange.Keyspace, exchange.Shard, exchange.Gone);
     private readonly ObjectWriter _writer = new(exchange.Keyspace, exchange.Shard, exchange.Gone);
-    private readonly Digests _digests = new(algorithm.Implementation());
+    private readonly Digests _digests = new(algorithm.Implementation() ?? StoredChecksums.Default);
     private byte[] _buffer = [];
     private int _start;
     private int _end;

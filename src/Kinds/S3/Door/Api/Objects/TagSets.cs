@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using Quorate.Doors.Http1;
 using Quorate.S3.Door.Api.Xml;
 using Quorate.S3.Machine.Index;
@@ -18,17 +19,28 @@ internal static class TagSets
     private const int MaxValueLength = 256;
 
     /// <summary>Reads the header x-amz-tagging, which has the form of a query.</summary>
-    public static ImmutableArray<NamedValue> FromHeader(string? header) => header is null
-        ? []
-        : Checked(header.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(Decode), MaxOfObject);
+    public static ImmutableArray<NamedValue> FromHeader(string? header)
+    {
+        if (header is null) { return []; }
+        string[] pairs = header.Split('&', StringSplitOptions.RemoveEmptyEntries);
+        NamedValue[] tags = [.. pairs.Select(Decode)];
+        if (pairs.Any(static pair => pair.AsSpan().Count('=') > 1) || RepeatedKey(tags) is not null)
+        {
+            throw ApiErrors.InvalidArgument(
+                "The header 'x-amz-tagging' shall be encoded as UTF-8 then URLEncoded URL query parameters without "
+                + "tag name duplicates.").WithArgument("x-amz-tagging", header);
+        }
+
+        return Checked(tags, MaxOfObject);
+    }
 
     /// <summary>Reads a Tagging document.</summary>
     public static ImmutableArray<NamedValue> FromXml(XmlInput tagging, int max) =>
-        FromList(tagging.Child("TagSet") ?? throw XmlInput.Malformed("The element TagSet is missing."), max);
+        tagging.Child("TagSet") is { } list ? FromList(list, max) : [];
 
     /// <summary>Reads the Tag elements in an element.</summary>
     public static ImmutableArray<NamedValue> FromList(XmlInput list, int max) => Checked(
-        list.All("Tag").Select(static tag => new NamedValue(tag.Required("Key"), tag.Value("Value") ?? "")), max);
+        list.All("Tag").Select(static tag => new NamedValue(tag.Required("Key"), tag.Required("Value"))), max);
 
     /// <summary>Writes a Tagging document.</summary>
     public static XmlOutput ToXml(ImmutableArray<NamedValue> tags)
@@ -47,13 +59,47 @@ internal static class TagSets
     private static ImmutableArray<NamedValue> Checked(IEnumerable<NamedValue> given, int max)
     {
         NamedValue[] tags = [.. given.Take(max + 1).OrderBy(static tag => tag.Name, StringComparer.Ordinal)];
-        string? problem =
-            tags.Length > max ? $"There can be at most {max} tags."
-            : tags.DistinctBy(static tag => tag.Name).Count() < tags.Length ? "Two tags have the same key."
-            : tags.Any(static tag => tag.Name.Length is 0 or > MaxKeyLength || tag.Value.Length > MaxValueLength)
-                ? $"A tag has a key of 1 to {MaxKeyLength} characters and a value of at most {MaxValueLength}."
-            : tags.Any(static tag => (tag.Name + tag.Value).Any(char.IsControl)) ? "A tag has a control character."
-            : null;
-        return problem is null ? [.. tags] : throw new S3Exception(S3Error.InvalidTag, problem);
+        bool isOfObject = max == MaxOfObject;
+        if (tags.Length > max)
+        {
+            string subject = isOfObject ? "Object tags" : "Bucket tag count";
+            throw new S3Exception(S3Error.BadRequest, $"{subject} cannot be greater than {max}");
+        }
+
+        if (RepeatedKey(tags) is { } twice) { throw Invalid("Cannot provide multiple Tags with the same key", twice); }
+        foreach ((string key, string value) in tags)
+        {
+            if (key.StartsWith("aws:", StringComparison.Ordinal))
+            {
+                throw Invalid(
+                    isOfObject
+                        ? "Your TagKey cannot be prefixed with aws:"
+                        : "System tags cannot be added/updated by requester",
+                    key);
+            }
+
+            if (key == "" || !IsValid(key, MaxKeyLength))
+            {
+                throw Invalid("The TagKey you have provided is invalid", key);
+            }
+
+            if (!IsValid(value, MaxValueLength))
+            {
+                throw Invalid("The TagValue you have provided is invalid", key).With("TagValue", value);
+            }
+        }
+
+        return [.. tags];
     }
+
+    private static string? RepeatedKey(NamedValue[] tags) =>
+        tags.CountBy(static tag => tag.Name).FirstOrDefault(static key => key.Value > 1).Key;
+
+    private static bool IsValid(string text, int maxLength) =>
+        text.Length <= maxLength && text.EnumerateRunes().All(static one =>
+            Rune.IsLetter(one) || Rune.IsNumber(one) || Rune.IsSeparator(one)
+            || (one.IsAscii && "_.:/=+-@".Contains((char)one.Value)));
+
+    private static S3Exception Invalid(string message, string key) =>
+        new S3Exception(S3Error.InvalidTag, message).With("TagKey", key);
 }

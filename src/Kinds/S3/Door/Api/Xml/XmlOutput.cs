@@ -48,6 +48,9 @@ internal sealed class XmlOutput
         return Open(name).Raw(text[.."2000-01-01T00:00:00.000".Length]).Raw("Z").Close();
     }
 
+    /// <summary>Adds an element with a time in whole seconds, as S3 lists it and as headers have it.</summary>
+    public XmlOutput AddSeconds(string name, long unixMilliseconds) => AddTime(name, unixMilliseconds / 1000 * 1000);
+
     /// <summary>Ends all elements and returns the document, which is valid until <see cref="Release"/>.</summary>
     public ReadOnlyMemory<byte> Finish()
     {

@@ -6,26 +6,33 @@ import { Form, TextField } from "../keys/editor.js";
 const keyTypes = { S: "String", N: "Number", B: "Binary" };
 const scopes = { Global: "Global", Local: "Local (same partition key)" };
 const projections = { ALL: "All attributes", KEYS_ONLY: "Only the keys", INCLUDE: "The keys and some attributes" };
-const noKeys = { partition: "", partitionType: "S", sort: "", sortType: "S" };
+const MaxAttributes = 4;
+const newAttribute = { name: "", type: "S" };
+const noKeys = { partitions: [newAttribute], sorts: [newAttribute] };
 const newIndex = { ...noKeys, name: "", scope: "Global", projection: "ALL", included: "" };
 
 function requestOf(table, indexes) {
   const types = new Map();
-  const key = (AttributeName, type, KeyType) => {
+  const key = ({ name: AttributeName, type }, KeyType) => {
     if ((types.get(AttributeName) ?? type) !== type) {
       throw new Error(`The attribute ${AttributeName} must have the same type in every key.`);
     }
     types.set(AttributeName, type);
     return { AttributeName, KeyType };
   };
-  const schema = (first, { sort, sortType }) =>
-    [key(first.partition, first.partitionType, "HASH"), ...(sort ? [key(sort, sortType, "RANGE")] : [])];
-  const request = { TableName: table.name, BillingMode: "PAY_PER_REQUEST", KeySchema: schema(table, table) };
+  const schema = (partitions, sorts) => [
+    ...partitions.filter((one) => one.name).map((one) => key(one, "HASH")),
+    ...sorts.filter((one) => one.name).map((one) => key(one, "RANGE")),
+  ];
+  const request = {
+    TableName: table.name, BillingMode: "PAY_PER_REQUEST", KeySchema: schema(table.partitions, table.sorts),
+  };
   for (const index of indexes) {
     const included = index.projection === "INCLUDE" ? index.included.split(",").map((name) => name.trim()) : undefined;
     (request[`${index.scope}SecondaryIndexes`] ??= []).push({
       IndexName: index.name,
-      KeySchema: schema(index.scope === "Local" ? table : index, index),
+      KeySchema: index.scope === "Local"
+        ? schema(table.partitions, index.sorts.slice(0, 1)) : schema(index.partitions, index.sorts),
       Projection: { ProjectionType: index.projection, NonKeyAttributes: included },
     });
   }
@@ -36,19 +43,33 @@ function requestOf(table, indexes) {
 // Returns the properties that bind a field to a member of a draft.
 const binder = (draft, set) => (name) => ({ value: draft[name], set: (value) => set({ ...draft, [name]: value }) });
 
-const Keys = ({ bind, isLocal }) => html`
-  ${!isLocal && html`<div class="pair"><${TextField} label="Partition key" required ...${bind("partition")} />
-    <${Choice} label="Partition key type" options=${keyTypes} ...${bind("partitionType")} /></div>`}
-  <div class="pair">
-    <${TextField} label="Sort key" required=${isLocal} placeholder=${isLocal ? "" : "Optional"} ...${bind("sort")} />
-    <${Choice} label="Sort key type" options=${keyTypes} ...${bind("sortType")} /></div>`;
+// The attributes of a partition key or a sort key. An attribute without a name is left out.
+function Part({ title, value: attributes, set, max, isRequired }) {
+  const pair = (attribute, i) => {
+    const bind = binder(attribute, (next) => set(attributes.with(i, next)));
+    const [label, required] = i === 0 ? [title, isRequired] : [`${title} ${i + 1}`, false];
+    return html`<div class="pair" key=${i}>
+      <${TextField} label=${label} required=${required} placeholder=${required ? "" : "Optional"} ...${bind("name")} />
+      <${Choice} label=${`${label} type`} options=${keyTypes} ...${bind("type")} /></div>`;
+  };
+  return html`${attributes.slice(0, max).map(pair)}${attributes.length < max && attributes.at(-1).name && html`
+    <p><button type="button" onClick=${() => set([...attributes, newAttribute])}>
+      Extend the ${title.toLowerCase()}</button></p>`}`;
+}
+
+function Keys({ bind, scope }) {
+  const max = scope === "Global" ? MaxAttributes : 1;
+  return html`${scope !== "Local" && html`
+    <${Part} title="Partition key" max=${max} isRequired ...${bind("partitions")} />`}
+    <${Part} title="Sort key" max=${max} isRequired=${scope === "Local"} ...${bind("sorts")} />`;
+}
 
 function Index({ number, index, set, remove }) {
   const bind = binder(index, set);
   return html`<fieldset><legend>Index ${number}</legend>
     <div class="pair"><${TextField} label="Index name" required ...${bind("name")} />
       <${Choice} label="Scope" options=${scopes} ...${bind("scope")} /></div>
-    <${Keys} bind=${bind} isLocal=${index.scope === "Local"} />
+    <${Keys} bind=${bind} scope=${index.scope} />
     <div class="pair"><${Choice} label="Projection" options=${projections} ...${bind("projection")} />
       ${index.projection === "INCLUDE" && html`
         <${TextField} label="Attributes" placeholder="Names, separated by commas" required ...${bind("included")} />`}

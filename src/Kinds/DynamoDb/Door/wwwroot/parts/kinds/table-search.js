@@ -11,10 +11,26 @@ const types = { S: "string", N: "number", B: "base64", BOOL: "true or false" };
 
 export const indexesOf = (table) => [...table.GlobalSecondaryIndexes ?? [], ...table.LocalSecondaryIndexes ?? []];
 
-/** Returns the `name` and `type` of the partition key and the sort key, of an index or else of the table. */
-export const keysOf = (table, index) => (indexesOf(table).find((one) => one.IndexName === index) ?? table).KeySchema
-  .map(({ AttributeName: name }) => (
-    { name, type: table.AttributeDefinitions.find((one) => one.AttributeName === name).AttributeType }));
+/**
+ * Returns the `name` and `type` of each attribute of the key of an index, or else of the table. The `field` of the form
+ * that holds its value is "partition" or "sort", followed by a `number` from the second attribute on.
+ */
+export function keysOf(table, index) {
+  const schema = (indexesOf(table).find((one) => one.IndexName === index) ?? table).KeySchema;
+  return schema.map(({ AttributeName: name, KeyType }, i) => {
+    const number = i - schema.findIndex((one) => one.KeyType === KeyType) + 1;
+    const isSort = KeyType === "RANGE";
+    const type = table.AttributeDefinitions.find((one) => one.AttributeName === name).AttributeType;
+    return { name, type, isSort, number, field: `${isSort ? "sort" : "partition"}${number > 1 ? number : ""}` };
+  });
+}
+
+// A sort attribute can have a condition only if all attributes before it must equal a value.
+function usableKeys(table, search) {
+  const keys = keysOf(table, search.index);
+  const isFixed = ({ field }) => search[field] && (search[`${field}Test`] ?? "=") === "=";
+  return keys.filter((key, i) => !key.isSort || keys.slice(0, i).every(isFixed));
+}
 
 const invalid = (message) => Object.assign(new Error(message), { status: 400 });
 
@@ -53,9 +69,11 @@ export function requestOf(table, search) {
     request.FilterExpression = condition("filter", { name: search.attribute, type: search.type ?? "S" });
   }
   if (!search.partition) return ["Scan", request];
-  const [partition, sort] = keysOf(table, search.index);
-  request.KeyConditionExpression = condition("partition", partition);
-  if (sort && search.sort) request.KeyConditionExpression += ` AND ${condition("sort", sort)}`;
+  const keys = usableKeys(table, search);
+  const missing = keys.find((key) => !key.isSort && !search[key.field]);
+  if (missing) throw invalid(`Enter a value for ${missing.name}. A query needs the whole partition key.`);
+  request.KeyConditionExpression =
+    keys.filter((key) => search[key.field]).map((key) => condition(key.field, key)).join(" AND ");
   request.ScanIndexForward = !search.descending;
   return ["Query", request];
 }
@@ -74,9 +92,14 @@ export function Search({ table, search, run }) {
     !fields[`${name}Test`]?.endsWith("exists") && text(name, `${title} value`, hint),
     fields[`${name}Test`] === "between" && text(`${name}End`, `${title} upper bound`, hint),
   ];
-  const [partition, sort] = keysOf(table, fields.index).map((key) => `${visible(key.name)} (${types[key.type]})`);
+  const keys = usableKeys(table, fields);
+  const keyFields = ({ name, type, isSort, number, field }) => {
+    const title = `${isSort ? "Sort" : "Partition"} key${number > 1 ? ` ${number}` : ""}`;
+    const hint = `${visible(name)} (${types[type]})`;
+    return isSort ? condition(field, title, sortTests, hint) : text(field, title, hint);
+  };
   const indexes = indexesOf(table).map((index) => index.IndexName);
-  const hasOrder = Boolean(fields.partition && sort);
+  const hasOrder = keys.some((key) => key.isSort);
   const submit = (event) => {
     event.preventDefault();
     run(fields);
@@ -84,8 +107,7 @@ export function Search({ table, search, run }) {
   return html`<form class="editor search" aria-label="Search" onSubmit=${submit}>
     <div class="pair">
       ${indexes.length > 0 && choice("index", "Index", ["", ...indexes], (name) => name || "None")}
-      ${text("partition", "Partition key", partition)}
-      ${hasOrder && condition("sort", "Sort key", sortTests, sort)}</div>
+      ${keys.flatMap(keyFields)}</div>
     <div class="pair">
       ${text("attribute", "Filter attribute")}
       ${fields.attribute && choice("type", "Filter type", Object.keys(types), (type) => types[type])}

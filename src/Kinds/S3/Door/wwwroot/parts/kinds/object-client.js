@@ -63,7 +63,8 @@ export function clientOf(keyspace) {
       .map((node) => ({ name: text(node, "Name"), created: Date.parse(text(node, "CreationDate")) })),
 
     async list(bucket, prefix, token) {
-      const page = await readPage(bucket, { "list-type": "2", delimiter: "/", prefix, "continuation-token": token });
+      const position = token ? { "continuation-token": token } : {};
+      const page = await readPage(bucket, { "list-type": "2", delimiter: "/", prefix, ...position });
       const rows = [...foldersOf(page), ...all(page, "Contents").map(objectOf)];
       return { rows, next: text(page, "NextContinuationToken") };
     },

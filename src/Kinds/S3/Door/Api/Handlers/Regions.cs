@@ -1,0 +1,95 @@
+using System.Text;
+using Quorate.Core;
+using Quorate.S3.Machine.Index;
+
+namespace Quorate.S3.Door.Api.Handlers;
+
+/// <summary>
+/// The regions of buckets. A region is only a label: every member serves every bucket, for any signature's region.
+/// </summary>
+internal static class Regions
+{
+    /// <summary>The region of a bucket without a LocationConstraint.</summary>
+    public const string Default = "us-east-1";
+
+    private const string Ireland = "eu-west-1";
+    private const string OldNameOfIreland = "EU";
+    private const int MaxLength = 64;
+
+    private static readonly HashSet<string> OfAmazon =
+    [
+        "af-south-1", "ap-east-1", "ap-east-2", "ap-northeast-1", "ap-northeast-2", "ap-northeast-3", "ap-south-1",
+        "ap-south-2", "ap-southeast-1", "ap-southeast-2", "ap-southeast-3", "ap-southeast-4", "ap-southeast-5",
+        "ap-southeast-6", "ap-southeast-7", "ca-central-1", "ca-west-1", "cn-north-1", "cn-northwest-1", "eu-central-1",
+        "eu-central-2", "eu-north-1", "eu-south-1", "eu-south-2", Ireland, "eu-west-2", "eu-west-3", "eusc-de-east-1",
+        "il-central-1", "me-central-1", "me-south-1", "mx-central-1", "sa-east-1", Default, "us-east-2",
+        "us-gov-east-1", "us-gov-west-1", "us-west-1", "us-west-2",
+    ];
+
+    /// <summary>Serves GetBucketLocation.</summary>
+    public static ValueTask LocationAsync(ApiCall call)
+    {
+        string rest = ConstraintOf(call.View, call.Bucket) is { } name ? $">{name}</LocationConstraint>" : "/>";
+        string document = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
+            + $"<LocationConstraint xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"{rest}";
+        return call.Response.SendAsync(200, Encoding.ASCII.GetBytes(document), "application/xml");
+    }
+
+    /// <summary>Returns the region of a bucket.</summary>
+    public static string Of(IStoreReader view, Bucket? bucket) =>
+        bucket is not null && ConstraintOf(view, bucket) is { } constraint ? RegionOf(constraint) : Default;
+
+    /// <summary>Returns the ARN of a bucket.</summary>
+    public static string ArnOf(string bucket) => $"arn:aws:s3:::{bucket}";
+
+    /// <summary>Returns the region in the request's signature of version 4, verified or not, or null.</summary>
+    public static string? OfRequest(ApiCall call)
+    {
+        string? scope = call.Exchange.Session.Authenticator.Signature?.V4?.Scope
+            ?? call.Request.Header("authorization")?.Split(',')[0];
+        return scope?.Split('/') is [.., var region, _, "aws4_request"] ? region : null;
+    }
+
+    /// <summary>
+    /// Returns the LocationConstraint to store for a new bucket, or null. Amazon's rules apply to a request for one of
+    /// Amazon's regions. Other clients, which may use a region such as <c>auto</c>, can choose any name.
+    /// </summary>
+    public static string? Choose(string? endpoint, string? constraint)
+    {
+        if (endpoint is null || !OfAmazon.Contains(endpoint))
+        {
+            bool isName = constraint is null || (constraint.Length <= MaxLength
+                && constraint.All(static one => char.IsAsciiLetterOrDigit(one) || one is '-' or '_' or '.' or ':'));
+            return !isName ? throw Invalid() : constraint == Default ? null : constraint;
+        }
+
+        if (endpoint == Default)
+        {
+            return constraint is null || (constraint != Default && OfAmazon.Contains(RegionOf(constraint)))
+                ? constraint
+                : throw Invalid();
+        }
+
+        return constraint is not null && RegionOf(constraint) == endpoint ? constraint : throw new S3Exception(
+            S3Error.IllegalLocationConstraintException,
+            $"The {constraint ?? "unspecified"} location constraint is incompatible for the region specific endpoint "
+            + "this request was sent to.");
+
+        S3Exception Invalid() =>
+            new S3Exception(S3Error.InvalidLocationConstraint).With("LocationConstraint", constraint!);
+    }
+
+    /// <summary>Returns the region by which ListBuckets filters, or null.</summary>
+    public static string? Filter(ApiCall call) =>
+        call.Request.Query("bucket-region") is not { } region ? null
+        : OfAmazon.Contains(region) || region == OfRequest(call) ? region
+        : throw ApiErrors.InvalidArgument($"Argument value {region} is not a valid AWS Region")
+            .WithArgument("bucket-region");
+
+    private static string RegionOf(string constraint) => constraint == OldNameOfIreland ? Ireland : constraint;
+
+    private static string? ConstraintOf(IStoreReader view, Bucket bucket) =>
+        BucketQueries.Document(view, bucket, BucketDocument.Location) is { } document
+            ? Encoding.ASCII.GetString(document.Bytes.Span)
+            : null;
+}
