@@ -43,6 +43,13 @@ public sealed partial class TablesTests(Site site)
         await page.GetByLabel("Partition key").FillAsync("s1");
         await Named(page, AriaRole.Button, "Query").ClickAsync();
         await Expect(numbers).ToHaveCountAsync(26);
+
+        await Named(page, AriaRole.Combobox, "Index").SelectOptionAsync("by-both");
+        await page.GetByLabel("Partition key").First.FillAsync("s1");
+        await page.GetByLabel("Partition key 2").FillAsync(Markup);
+        await page.GetByLabel("Sort key value").FillAsync("7");
+        await Named(page, AriaRole.Button, "Query").ClickAsync();
+        await Expect(numbers).ToHaveTextAsync(["7"]);
     });
 
     // It demands only what holds at any speed of the machine, provided that a member answers within a second at times.
@@ -108,7 +115,10 @@ public sealed partial class TablesTests(Site site)
             "AttributeDefinitions":[{"AttributeName":"user","AttributeType":"S"},
               {"AttributeName":"n","AttributeType":"N"},{"AttributeName":"status","AttributeType":"S"}],
             "GlobalSecondaryIndexes":[{"IndexName":"by-status","Projection":{"ProjectionType":"ALL"},
-              "KeySchema":[{"AttributeName":"status","KeyType":"HASH"}]}]
+              "KeySchema":[{"AttributeName":"status","KeyType":"HASH"}]},
+              {"IndexName":"by-both","Projection":{"ProjectionType":"ALL"},
+              "KeySchema":[{"AttributeName":"status","KeyType":"HASH"},{"AttributeName":"user","KeyType":"HASH"},
+                {"AttributeName":"n","KeyType":"RANGE"}]}]
             """);
         await Task.WhenAll(Enumerable.Range(1, 52).Select(n => SendAsync("PutItem", $$"""
             "Item":{"user":{"S":"{{Markup}}"},"n":{"N":"{{n}}"},"status":{"S":"s{{n % 2}}"},

@@ -85,7 +85,6 @@ public sealed class BucketRightsTests
         await DeniedAsync(writer, "PUT /held/k?legal-hold", Hold("OFF"));
         await DeniedAsync(writer, "PUT /held/k?retention", [.. "<Retention/>"u8]);
         await DeniedAsync(writer, "PUT /held/k", null, ("if-match", "\"0\""));
-        await DeniedAsync(writer, "PUT /held/k", null, ("if-none-match", "\"0\""));
         await DeniedAsync(writer, "PUT /held/copy", null, ("x-amz-copy-source", "/held/k"));
         using KindConnection editor = await LoginAsync(rights, "read,write s3 --exact held");
         await DeniedAsync(editor, $"DELETE /held/k?versionId={version}");
@@ -152,7 +151,7 @@ public sealed class BucketRightsTests
         await adder.SucceedAsync("PUT /list/k2", null, ("x-amz-copy-source", "/list/k"));
         await DeniedAsync(adder, "PUT /list/other");
         await DeniedAsync(adder, "PUT /list/k", [2]);
-        await DeniedAsync(adder, "PUT /list/k", [2], ("if-match", "*"));
+        await DeniedAsync(adder, "PUT /list/k", [2], ("if-match", "\"0\""));
         await DeniedAsync(adder, "PUT /list/k", null, ("x-amz-copy-source", "/list/k2"));
         Assert.Equal(412, (await adder.InsistAsync("PUT /list/k", [2], ("if-none-match", "*"))).Status);
         foreach (int status in (int[])[200, 403])
@@ -177,7 +176,7 @@ public sealed class BucketRightsTests
     }
 
     [Fact]
-    public async Task A_writer_of_the_keyspace_itself_can_send_an_ETag_in_If_None_Match()
+    public async Task A_writer_of_the_keyspace_itself_cannot_test_an_ETag()
     {
         const string Where = "--keyspace s3";
         await using var cluster = new KindCluster([Kind], "a");
@@ -189,7 +188,7 @@ public sealed class BucketRightsTests
             $"role grant-permission writers write --prefix box/ {Where}", $"user add alice:pw {Where}",
             $"user grant-role alice writers {Where}", $"auth enable {Where}");
         Assert.True(await Kind.CreateAccessKeyAsync(client, new("alice", "pw")));
-        await client.SucceedAsync("PUT /box/k", [1], ("if-none-match", "\"0\""));
+        await client.SucceedAsync("PUT /box/k", [1], ("if-none-match", "*"));
         Assert.Equal(403, (await client.InsistAsync("PUT /box/k", [1], ("if-match", "\"0\""))).Status);
     }
 

@@ -8,6 +8,14 @@ namespace Quorate.DynamoDb.Tests.Api;
 public sealed class CatalogueCallTests : ApiDoor
 {
     [Fact]
+    public async Task Only_a_description_shows_the_default_warm_throughput()
+    {
+        Assert.Null((await DoAsync("CreateTable", "$new,$units"))["TableDescription"]!["WarmThroughput"]);
+        Assert.NotNull((await DoAsync("DescribeTable", "'TableName':'new'"))["Table"]!["WarmThroughput"]);
+        Assert.Null((await DoAsync("DeleteTable", "'TableName':'new'"))["TableDescription"]!["WarmThroughput"]);
+    }
+
+    [Fact]
     public async Task A_description_follows_the_changes_of_its_table()
     {
         await DoAsync("PutItem", "$T,'Item':{$1}");

@@ -15,6 +15,14 @@ public sealed class ItemCallTests : ApiDoor
         "'ConditionExpression':'attribute_not_exists(p)','ReturnValuesOnConditionCheckFailure':'ALL_OLD'";
 
     [Fact]
+    public async Task An_empty_key_is_an_invalid_transaction_and_not_a_cancelled_one()
+    {
+        RawTableResponse response = await AskAsync(
+            "TransactWriteItems", "'TransactItems':[{'Delete':{$T,'Key':{'p':{'S':''},'s':{'N':'1'}}}}]");
+        Assert.EndsWith("#ValidationException", $"{response.Json["__type"]}", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Writes_return_the_requested_attributes()
     {
         await ExpectAsync("PutItem", "$T,'Item':{$1},'ReturnValues':'ALL_OLD'", "");

@@ -45,6 +45,23 @@ public sealed class OutboxTests
     }
 
     [Fact]
+    public void A_composite_index_needs_its_level_and_spreads_over_shards_by_all_partition_attributes()
+    {
+        KeyElement[] names = [Global.Key.Partition, Plain.Key.Partition, Global.Key.Sort!, Plain.Key.Sort!];
+        TableDefinition wanted =
+            Plain with { Indexes = [Global with { Key = new([.. names[..2]], [.. names[2..]]) }] };
+        new TableHarness { Level = FeatureLevel.CompositeKeys - 1 }
+            .Ignores(new CreateTable(wanted), ReplyStatus.Malformed);
+
+        var shards = new ShardedTables(2);
+        TableDefinition table = shards.Create(wanted);
+        for (int i = 0; i < 40; i++) { shards.Put(table, Entry($"p{i}", "g")); }
+        shards.Split(shards.All[1]).Restart();
+        shards.AssertIndexConverges(table);
+        Assert.All(shards.All, static shard => Assert.NotEqual(0, shard.Count(RowKind.Index)));
+    }
+
+    [Fact]
     public void A_new_shard_waits_for_all_its_ancestors()
     {
         var shards = new ShardedTables(2);

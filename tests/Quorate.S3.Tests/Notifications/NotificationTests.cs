@@ -194,14 +194,31 @@ public sealed class NotificationTests : IAsyncDisposable
             [
                 "ObjectCreated:Put k", "ObjectCreated:Post k", "ObjectCreated:Copy copy", "ObjectCreated:Copy copy",
                 "ObjectCreated:CompleteMultipartUpload k", "ObjectTagging:Put k", "ObjectTagging:Delete k",
-                "ObjectRemoved:Delete copy", $"ObjectRemoved:DeleteMarkerCreated k {marker}",
-                "ObjectRemoved:Delete k null", $"ObjectRemoved:Delete k {marker}",
+                "ObjectRemoved:Delete copy", "ObjectRemoved:Delete absent",
+                $"ObjectRemoved:DeleteMarkerCreated k {marker}", "ObjectRemoved:Delete k null",
+                $"ObjectRemoved:Delete k {marker}",
             ],
             Records.Zip(objects, static (one, of) => $"{one["eventName"]} {of["key"]} {of["versionId"]}".TrimEnd()));
-        string[] sequencers = [.. objects.Select(static one => $"{one["sequencer"]}")];
+        string[] sequencers = [.. objects.Select(static one => $"{one["sequencer"]}").Where(static one => one != "")];
+        Assert.Equal(objects.Length - 2, sequencers.Length); // The events of tags have none.
         Assert.Equal(sequencers.Distinct().Order(StringComparer.Ordinal), sequencers);
         Assert.Equal(2, _server.Targets.Batches);
         Assert.Empty(Outboxes);
+    }
+
+    [Theory]
+    [InlineData(FeatureLevel.MissingKeyDeletes - 1, 0)]
+    [InlineData(FeatureLevel.MissingKeyDeletes, 1)]
+    public async Task Deleting_a_missing_key_is_an_event_in_the_region_of_its_bucket(int level, int events)
+    {
+        _server.Node.Level = level;
+        await Client.OkAsync(
+            "PUT /far",
+            "<CreateBucketConfiguration><LocationConstraint>EU</LocationConstraint></CreateBucketConfiguration>");
+        await Client.OkAsync("PUT /far?notification", Rules(Rule("q", "ObjectRemoved:*")));
+        await Client.OkAsync("DELETE /far/absent");
+        await SendAsync();
+        Assert.Equal(Enumerable.Repeat("eu-west-1", events), Records.Select(static one => $"{one["awsRegion"]}"));
     }
 
     [Fact]

@@ -75,9 +75,11 @@ internal static class TableSeed
                 : new JsonObject { ["ProjectionType"] = index["projection"]?.Text ?? "ALL" },
         };
 
-        JsonArray Keys(SeedNode owner) => owner["sortKey"] is { } sort
-            ? new(Key(owner["partitionKey"]!, "HASH"), Key(sort, "RANGE"))
-            : new(Key(owner["partitionKey"]!, "HASH"));
+        JsonArray Keys(SeedNode owner) =>
+            new([.. Part(owner["partitionKey"], "HASH"), .. Part(owner["sortKey"], "RANGE")]);
+
+        IEnumerable<JsonNode> Part(SeedNode? part, string role) =>
+            (part is null ? [] : part.Kind == JsonValueKind.Array ? part.Items : [part]).Select(key => Key(key, role));
 
         JsonObject Key(SeedNode key, string role)
         {
