@@ -123,7 +123,7 @@ public sealed class NotificationTests : IDisposable
         AmazonS3Exception refusal =
             await Assert.ThrowsAsync<AmazonS3Exception>(() => s3.PutBucketNotificationAsync(rules, Stop));
         Assert.Equal("InvalidArgument", refusal.ErrorCode);
-        Assert.Contains(reason, refusal.Message.Split($"{arn}. ")[1], StringComparison.Ordinal);
+        Assert.Contains(reason, refusal.ResponseBody.Split("<ArgumentValue1>")[1], StringComparison.Ordinal);
     }
 
     private AmazonS3Client Connect()

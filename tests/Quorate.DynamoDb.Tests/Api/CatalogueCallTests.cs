@@ -8,6 +8,11 @@ namespace Quorate.DynamoDb.Tests.Api;
 public sealed class CatalogueCallTests : ApiDoor
 {
     [Fact]
+    public async Task A_missing_policy_is_reported_with_the_ARN() => Assert.StartsWith(
+        "Resource-based policy not found for the provided ResourceArn: arn:",
+        $"{(await AskAsync("GetResourcePolicy", "'ResourceArn':$arn")).Json["message"]}", StringComparison.Ordinal);
+
+    [Fact]
     public async Task Only_a_description_shows_the_default_warm_throughput()
     {
         Assert.Null((await DoAsync("CreateTable", "$new,$units"))["TableDescription"]!["WarmThroughput"]);

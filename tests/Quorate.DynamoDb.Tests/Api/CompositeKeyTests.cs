@@ -27,7 +27,7 @@ public sealed class CompositeKeyTests : ApiDoor
             await DoAsync("PutItem", $"$T,'Item':{{'p':{{'S':'a'}},'s':{{'N':'{Items.Length - i}'}}{values}}}");
         }
 
-        await Eventually.TrueAsync("the index is filled", async () =>
+        await Eventually.TrueAsync(async () =>
         {
             Door.Node.Pass(1000);
             return (await AskAsync("Query", Query("A = :x AND B = :y"))).Status == 200;

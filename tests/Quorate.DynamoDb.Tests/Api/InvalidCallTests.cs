@@ -31,7 +31,6 @@ public sealed class InvalidCallTests : ApiDoor
             "1 validation error detected: One or more"),
         ("Query", "$T,'Select':'SPECIFIC_ATTRIBUTES'", "1 validation error detected: Must specify"),
         ("BatchWriteItem", "'RequestItems':{'shop':[{'PutRequest':{'Item':{'p':{'S':'a'}}}}]}", "not match the schema"),
-        ("GetResourcePolicy", "'ResourceArn':$arn", "Resource-based policy not found for the provided ResourceArn"),
         ("Query", "$T", "Either the KeyConditions"),
         ("Query", "$T,'KeyConditions':{},'KeyConditionExpression':'a'", "Can not use both"),
         ("Scan", "$T,'Segment':2,'TotalSegments':2", "zero-based"),

@@ -1,6 +1,5 @@
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Expressions;
-using Quorate.DynamoDb.Machine.Tables;
 using Quorate.DynamoDb.Machine.Values;
 using static Quorate.DynamoDb.Tests.Values.Samples;
 using Xunit;
@@ -126,7 +125,7 @@ public sealed class ExpressionTests
         AssertInvalid("does not match schema type", () => Bind("p = :1"));
 
         static KeyCondition Bind(string text) =>
-            Parse("KeyCondition", text).BindKey(new(new KeyElement("p", AttributeType.S), new("c", AttributeType.N)));
+            Parse("KeyCondition", text).BindKey(new(new("p", AttributeType.S), new("c", AttributeType.N)));
     }
 
     [Fact]

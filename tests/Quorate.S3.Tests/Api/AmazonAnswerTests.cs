@@ -1,8 +1,9 @@
 using Quorate.Core;
 using Quorate.Fixtures;
 using Quorate.S3.Door.Api.Objects;
-using Xunit;
+using Quorate.S3.Machine.Index;
 using static Quorate.Fixtures.ApiCalls;
+using Xunit;
 
 namespace Quorate.S3.Tests.Api;
 
@@ -118,15 +119,18 @@ public sealed class AmazonAnswerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Before_the_upgrade_the_index_applies_the_earlier_rules()
+    public async Task Before_the_upgrade_the_earlier_rules_apply()
     {
         _server.Node.Level = FeatureLevel.BucketRegions - 1;
         await Client.OkAsync("PUT /new", Located("us-west-2"));
         Assert.Equal("us-east-1", (await Client.OkAsync("HEAD /new")).Headers["x-amz-bucket-region"]);
-        await Client.OkAsync("DELETE /box/none", "", "if-match: x");
-        string upload = await Client.BeginUploadAsync("/box/a");
-        RawS3Response completed = await Client.OkAsync($"POST {upload}", await Client.PutPartsAsync(upload, "x"));
-        Assert.Empty(completed.All("ChecksumType"));
+
+        var index = new IndexHarness { Level = FeatureLevel.SixthRelease - 1 };
+        index.Ignores(new SetDocument(index.Ref, BucketDocument.Location, "EU"u8.ToArray()), IndexStatus.Malformed);
+        IndexReply deleted = index.Ok(new DeleteObjects(index.Ref, [new("none", Conditions: new(IfMatch: "x"))]));
+        Assert.Equal(IndexStatus.Ok, deleted.Deleted[0].Status);
+        NewBody part = IndexHarness.Inline("x") with { Checksum = new(ChecksumAlgorithm.Crc64Nvme, "AAAAAAAAAAA=") };
+        Assert.True(index.Ok(index.Upload(new(index.Ref, "a"), part)).Checksum.IsNone);
     }
 
     [Fact]

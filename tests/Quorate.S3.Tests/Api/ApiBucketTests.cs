@@ -32,7 +32,8 @@ public sealed class ApiBucketTests : IAsyncDisposable
                 $"GET /box?{listing}&delimiter=/&encoding-type=url&max-keys=1&max-uploads=1{next}");
             seen.Add(page.All("Key").Concat(page.All("CommonPrefixes")).Single());
             if (page.All("IsTruncated") is ["false"]) { break; }
-            next = string.Concat(markers.Select(one => $"&{one.Split('=')[0]}={page.All(one.Split('=')[1])[0]}"));
+            next = string.Concat(markers.Select(static one => one.Split('='))
+                .SelectMany(pair => page.All(pair[1]).Select(value => $"&{pair[0]}={value}")));
         }
 
         Assert.Equal(["a", "a/", "b%20%2B%3C%01", "c/", "%EF%BD%9E", "%F0%9F%98%80"], seen);

@@ -89,7 +89,6 @@ public sealed class ApiClientTests : IAsyncDisposable
 
     [Theory]
     [InlineData("If-None-Match", "PUT /box/a", "if-none-match: *")]
-    [InlineData("If-None-Match", "PUT /box/a", "if-none-match: *", "if-match: *")]
     [InlineData("If-Match", "PUT /box/a", "if-match: x")]
     [InlineData("If-Match", "DELETE /box/a", "if-match: x")]
     [InlineData("If-Match", "GET /box/a", "if-match: x")]

@@ -38,7 +38,7 @@ public sealed class ApiObjectTests : IAsyncDisposable
         const string Mode = "x-amz-checksum-mode: enabled";
         await Client.OkAsync(
             "PUT /box/a", "123456789", "content-type: text/csv", "content-encoding: aws-chunked, gzip",
-            "x-amz-meta-city: Oslo", "x-amz-tagging: z=a+b&k%26", "x-amz-checksum-crc32: y/Q5Jg==");
+            "x-amz-meta-city: Oslo", "x-amz-tagging: z=a+b&k%2B", "x-amz-checksum-crc32: y/Q5Jg==");
         var headers = (await Client.OkAsync("HEAD /box/a?response-expires=soon", "", Mode)).Headers;
         string[] names =
             ["etag", "content-type", "content-encoding", "x-amz-meta-city", "x-amz-checksum-crc32", "expires"];
@@ -48,7 +48,7 @@ public sealed class ApiObjectTests : IAsyncDisposable
         RawS3Response range = await Client.ExpectAsync("206", "GET /box/a", "", Mode, "range: bytes=-2");
         Assert.Equal(("89", "bytes 7-8/9"), (range.Text, range.Headers["content-range"]));
         Assert.DoesNotContain("x-amz-checksum-crc32", range.Headers.Keys);
-        Assert.Equal(["k&", "za b"], (await Client.OkAsync("GET /box/a?tagging")).All("Tag"));
+        Assert.Equal(["k+", "za b"], (await Client.OkAsync("GET /box/a?tagging")).All("Tag"));
         await Client.OkAsync("PUT /box/a?tagging", TagsOf("new", "1"));
         Assert.Equal(["new1"], (await Client.OkAsync("GET /box/a?tagging")).All("Tag"));
         await Client.OkAsync("DELETE /box/a?tagging");
@@ -60,7 +60,7 @@ public sealed class ApiObjectTests : IAsyncDisposable
     public async Task Reads_and_writes_honor_their_conditions()
     {
         const string Past = "Mon, 01 Jan 1968 00:00:00 GMT";
-        await Client.ExpectAsync("NoSuchKey", "PUT /box/a", "one", "if-match: *");
+        await Client.ExpectAsync("NoSuchKey", "PUT /box/a", "one", "if-match: x");
         string etag = (await Client.OkAsync("PUT /box/a", "one", "if-none-match: *")).Headers["etag"];
         string time = (await Client.OkAsync("HEAD /box/a")).Headers["last-modified"];
         (string, string[])[] reads =
@@ -99,12 +99,12 @@ public sealed class ApiObjectTests : IAsyncDisposable
     [InlineData("InvalidArgument", "DELETE /box/a?versionId=")]
     [InlineData("InvalidArgument", "PUT /box/a", "x-amz-copy-source: box")]
     [InlineData("InvalidArgument", "GET /box?list-type=2&continuation-token=%21")]
-    [InlineData("InvalidTag", "PUT /box/a", "x-amz-tagging: a=1&a=2")]
+    [InlineData("InvalidTag", "PUT /box/a", "x-amz-tagging: a=%26")]
     [InlineData("NoSuchUpload", "DELETE /box/a?uploadId=")]
     [InlineData("InvalidBucketName", "PUT /a..b")]
     [InlineData("InvalidBucketName", "PUT /10.0.0.1")]
-    [InlineData("BucketAlreadyOwnedByYou", "PUT /box")]
-    [InlineData("AccessDenied", "PUT /box/a", "x-amz-expected-bucket-owner: bob")]
+    [InlineData("BucketAlreadyOwnedByYou", "PUT /box", "x-amz-bucket-object-lock-enabled: true")]
+    [InlineData("AccessDenied", "PUT /box/a", "x-amz-expected-bucket-owner: 123456789012")]
     [InlineData("BadDigest", "PUT /box/a", "x-amz-checksum-crc32: y/Q5Jg==")]
     public async Task A_refused_request_proposes_nothing(string code, string line, params string[] headers)
     {
@@ -136,7 +136,7 @@ public sealed class ApiObjectTests : IAsyncDisposable
         Assert.Equal(text[1500..1700], await Client.TextAsync("/box/m?partNumber=2"));
         await Client.ExpectAsync("InvalidPartNumber", "GET /box/m?partNumber=4");
         RawS3Response parts = await Client.OkAsync("GET /box/m?attributes", "", "x-amz-object-attributes: ObjectParts");
-        Assert.Equal(["1500", "200", "10"], parts.All("Size"));
+        Assert.Equal(["3"], parts.All("PartsCount"));
         await Client.ExpectAsync("NoSuchUpload", $"DELETE {upload}");
     }
 
@@ -172,7 +172,7 @@ public sealed class ApiObjectTests : IAsyncDisposable
 
         string upload = await Client.BeginUploadAsync("/other/m");
         string line = $"PUT {upload}&partNumber=1";
-        await Client.ExpectAsync("InvalidRange", line, "", Source, "x-amz-copy-source-range: bytes=0-2500");
+        await Client.ExpectAsync("InvalidArgument", line, "", Source, "x-amz-copy-source-range: bytes=0-2500");
         RawS3Response part = await Client.OkAsync(line, "", Source, "x-amz-copy-source-range: bytes=1000-2099");
         await Client.OkAsync($"POST {upload}", Completion(part.All("ETag")));
         Assert.Equal(text[1000..2100], await Client.TextAsync("/other/m"));

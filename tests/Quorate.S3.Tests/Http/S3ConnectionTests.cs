@@ -125,8 +125,8 @@ public sealed class S3ConnectionTests
         using var door = new PipedDoor();
         door.Call("PUT /box/k", "hi", "x-amz-meta-utf: \u00c3\u00a9", "x-amz-meta-latin: \u00e9");
         string response = door.Call("GET /box/k");
-        Assert.Contains("x-amz-meta-utf: \u00c3\u00a9\r\n", response);
-        Assert.Contains("x-amz-meta-latin: \u00c3\u00a9\r\n", response);
+        Assert.Contains("x-amz-meta-utf: =?UTF-8?Q?=C3=A9?=\r\n", response);
+        Assert.Contains("x-amz-meta-latin: =?UTF-8?Q?=C3=A9?=\r\n", response);
         Assert.DoesNotContain("\nSet-Cookie", door.Call("GET /box/k?response-content-type=a%0D%0ASet-Cookie:b"));
         Assert.Equal("InvalidArgument", Code(door.Call("PUT /box/k?x-amz-meta-a%0D%0Ab=c")));
         var error = XElement.Parse(door.Call("GET /box/<&%01").Split("\r\n\r\n")[1]);
@@ -158,7 +158,7 @@ public sealed class S3ConnectionTests
         using var door = new PipedDoor(domains: ["localhost"], hosts: ["h", "localhost"]);
         Assert.Equal("200", Code(door.Call($"PUT {path}", "hi", $"Host: {host}")));
         Assert.EndsWith("hi", door.Call("GET /box/k"));
-        Assert.Matches("NoSuchBucket.*--s3-domain", door.Call("DELETE /box/k", "", "Host: files.localhost"));
+        Assert.Matches("(?s)--s3-domain.*NoSuchBucket", door.Call("DELETE /box/k", "", "Host: files.localhost"));
     }
 
     [Theory]

@@ -22,7 +22,8 @@ public sealed class S3CorsTests
         string wrong = Rules.Replace("GET", "TRACE", StringComparison.Ordinal);
         Assert.Equal("InvalidRequest", Code(door.Call("PUT /box?cors", wrong)));
         Assert.Contains(Rule, door.Call("GET /box?cors"));
-        Assert.Contains("Vary: Origin", door.Call("GET /box"));
+        door.Call("PUT /box/k", "x");
+        Assert.Contains("Vary: Origin", door.Call("GET /box/k"));
         Assert.Equal("204", Code(door.Call("DELETE /box?cors")));
         Assert.Equal("NoSuchCORSConfiguration", Code(door.Call("GET /box?cors")));
     }

@@ -8,7 +8,7 @@ public class LifecycleHandlerTests
 {
     private const string Rules = "<Rule><ID>a b</ID><Filter><Tag><Key>t</Key><Value>1</Value></Tag></Filter>"
         + "<Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule>"
-        + $"<Rule><ID>parts</ID><Status>Enabled</Status>{LifecycleXmlTests.Abort}</Rule>";
+        + $"<Rule><ID>parts</ID><Filter></Filter><Status>Enabled</Status>{LifecycleXmlTests.Abort}</Rule>";
 
     // The fake node stamps every entry with the first millisecond of 1970.
     private const string Expiration = "expiry-date=\"Sat, 03 Jan 1970 00:00:00 GMT\", rule-id=\"a%20b\"";

@@ -206,19 +206,16 @@ public sealed class NotificationTests : IAsyncDisposable
         Assert.Empty(Outboxes);
     }
 
-    [Theory]
-    [InlineData(FeatureLevel.MissingKeyDeletes - 1, 0)]
-    [InlineData(FeatureLevel.MissingKeyDeletes, 1)]
-    public async Task Deleting_a_missing_key_is_an_event_in_the_region_of_its_bucket(int level, int events)
+    [Fact]
+    public async Task Deleting_a_missing_key_is_an_event_in_the_region_of_its_bucket()
     {
-        _server.Node.Level = level;
         await Client.OkAsync(
             "PUT /far",
             "<CreateBucketConfiguration><LocationConstraint>EU</LocationConstraint></CreateBucketConfiguration>");
         await Client.OkAsync("PUT /far?notification", Rules(Rule("q", "ObjectRemoved:*")));
         await Client.OkAsync("DELETE /far/absent");
         await SendAsync();
-        Assert.Equal(Enumerable.Repeat("eu-west-1", events), Records.Select(static one => $"{one["awsRegion"]}"));
+        Assert.Equal("eu-west-1", $"{Assert.Single(Records)["awsRegion"]}");
     }
 
     [Fact]

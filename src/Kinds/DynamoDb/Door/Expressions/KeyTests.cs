@@ -27,9 +27,9 @@ internal sealed class KeyTests
         tests.AddRange(key.Sorts.Take(sorts).Select(TestOf));
         SortCondition? last = sorts > 0 ? tests[^1] : null;
         if (last is not null) { tests.RemoveAt(tests.Count - 1); }
-        return tests.Any(IsRange)
-            ? throw Unsupported()
-            : new(tests[0].Value, last) { Further = [.. tests.Skip(1).Select(static test => test.Value)] };
+        if (tests.Any(IsRange)) { throw Unsupported(); }
+        var condition = new KeyCondition(tests[0].Value, last);
+        return tests.Count == 1 ? condition : condition with { Further = [.. tests[1..].Select(test => test.Value)] };
 
         static bool IsRange(SortCondition test) => test.Operator != SortOperator.Equal;
     }

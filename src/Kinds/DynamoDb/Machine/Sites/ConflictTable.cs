@@ -13,7 +13,7 @@ internal static class ConflictTable
     private const long KeptMicroseconds = 7 * TimeSpan.MicrosecondsPerDay;
 
     public static TableDefinition Definition { get; } =
-        new("quorate.conflicts", new(new KeyElement("table", AttributeType.S), new("id", AttributeType.S)))
+        new("quorate.conflicts", new(new("table", AttributeType.S), new("id", AttributeType.S)))
         {
             Id = TableDefinition.BuiltInId,
             Status = TableStatus.Active,

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using Quorate.Core;
 using Quorate.DynamoDb.Machine.Values;
 
@@ -37,6 +38,7 @@ public sealed record KeySchema(ImmutableArray<KeyElement> Partitions, ImmutableA
     private const byte CompositeFormat = 2;
 
     /// <summary>Makes a key with one partition attribute and at most one sort attribute.</summary>
+    [OverloadResolutionPriority(1)]
     public KeySchema(KeyElement partition, KeyElement? sort = null)
         : this([partition], sort is null ? [] : [sort])
     {
