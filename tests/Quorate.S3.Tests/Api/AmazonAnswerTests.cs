@@ -37,6 +37,7 @@ public sealed class AmazonAnswerTests : IAsyncDisposable
         ("GET /box?max-keys=1", "", null, "200", "<IsTruncated>true</IsTruncated><Contents>"),
         ("GET /box", "", null, "200", "<Owner><ID>root</ID></Owner>"),
         ("GET /box?list-type=2&continuation-token=", "", null, "InvalidArgument", "token provided is incorrect"),
+        ("GET /box?list-type=2", "", null, "200", "x-amz-bucket-region"),
         ("GET /box?uploads", "", null, "200", "<Bucket>box</Bucket><MaxUploads>"),
         ("GET /?prefix=b", "", null, "200", ".000Z</CreationDate><BucketRegion>us-east-1</BucketRegion><BucketArn>"),
         ("GET /?bucket-region=eu-east-1", "", null, "InvalidArgument", "not a valid AWS Region"),
@@ -174,6 +175,9 @@ public sealed class AmazonAnswerTests : IAsyncDisposable
         RawS3Response refusal = await Client.ExpectAsync("MethodNotAllowed", $"GET /box/a?versionId={marker}");
         Assert.Equal("DELETE DeleteMarker", $"{refusal.Headers["allow"]} {refusal.All("ResourceType")[0]}");
         await Client.ExpectAsync("MethodNotAllowed", "PUT /box/a?acl", "", "x-amz-acl: private");
+        await Client.ExpectAsync("MethodNotAllowed", "GET /box/a?tagging");
+        await Client.ExpectAsync("MethodNotAllowed", "PUT /box/a?tagging", TagsOf("a", "1"));
+        await Client.ExpectAsync("MethodNotAllowed", "DELETE /box/a?tagging");
     }
 
     [Theory]

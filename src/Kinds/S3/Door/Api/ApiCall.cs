@@ -159,6 +159,14 @@ internal sealed class ApiCall
             .WithHeader("Last-Modified", $"{DateTimeOffset.FromUnixTimeMilliseconds(found.Modified.Wall):R}");
     }
 
+    /// <summary>Refuses a delete marker even if the request names no version, as S3 does for tags and ACLs.</summary>
+    public void RefuseMarker()
+    {
+        if (Version is not null || ObjectQueries.Find(View, Bucket, Key) is not { IsMarker: true }) { return; }
+        Access.RequireSightOfAbsence(Key);
+        throw new S3Exception(S3Error.MethodNotAllowed);
+    }
+
     /// <summary>Returns a document of the bucket from the view, or throws the given error.</summary>
     public ReadOnlyMemory<byte> Document(BucketDocument kind, S3Error missing) =>
         (BucketQueries.Document(View, Bucket, kind) ?? throw new S3Exception(missing)).Bytes;

@@ -83,7 +83,7 @@ internal static class Buckets
     /// <summary>Serves HeadBucket.</summary>
     public static ValueTask HeadAsync(ApiCall call)
     {
-        call.Response.Header("x-amz-bucket-region", Regions.Of(call.View, call.Bucket));
+        Regions.Announce(call);
         call.Response.Header(ArnHeader, Regions.ArnOf(call.Bucket.Name));
         call.Response.Header("x-amz-access-point-alias", "false");
         return call.Response.SendAsync(200, default, "application/xml");
@@ -162,7 +162,7 @@ internal static class Buckets
 
     private static XmlOutput List(ApiCall call)
     {
-        (string? prefix, string after) = (call.Request.Query("prefix"), ContinuationTokens.PositionOf(call));
+        (string? prefix, string after) = (call.Request.Query("prefix"), ContinuationTokens.BucketOf(call));
         int max = call.PageSize("max-buckets", IndexLimits.Buckets);
         if (max == 0) { throw ApiErrors.InvalidArgument("max-buckets must be at least 1."); }
         string? region = Regions.Filter(call);
@@ -185,7 +185,7 @@ internal static class Buckets
                 .Add("BucketArn", Regions.ArnOf(bucket.Name)).Close();
         }
 
-        string? next = buckets.Count > max ? ContinuationTokens.Of(call, buckets[max - 1].Name) : null;
+        string? next = buckets.Count > max ? ContinuationTokens.OfBucket(call, buckets[max - 1].Name) : null;
         return xml.Close().Add("ContinuationToken", next).Add("Prefix", prefix);
     }
 }

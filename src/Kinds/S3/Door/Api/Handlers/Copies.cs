@@ -148,7 +148,8 @@ internal static class Copies
 
     private static XmlOutput Result(ApiCall call, string root, IndexReply reply)
     {
-        ObjectHeaders.WriteVersion(call.Response, reply.SourceVersion, "x-amz-copy-source-version-id");
+        VersionId? source = reply.SourceVersion is { IsNull: false } id ? id : null;
+        ObjectHeaders.WriteVersion(call.Response, source, "x-amz-copy-source-version-id");
         return new XmlOutput(root).AddSeconds("LastModified", reply.Time.Wall)
             .Add("ETag", ObjectHeaders.Quoted(reply.ETag)).AddChecksum(reply.Checksum);
     }

@@ -1,7 +1,6 @@
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Door.Api.Xml;
-using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Handlers;
 
@@ -27,9 +26,8 @@ internal static class FixedAnswers
     {
         if (call.Key.Length > 0)
         {
-            // Unlike other operations, this one refuses a delete marker even if the request names no version.
-            bool isMarker = ObjectQueries.Find(call.View, call.Bucket, call.Key, call.Version) is { IsMarker: true };
-            _ = isMarker ? throw new S3Exception(S3Error.MethodNotAllowed) : call.FindObject();
+            call.RefuseMarker();
+            call.FindObject();
         }
 
         XmlInput? acl = await call.TryReadXmlAsync("AccessControlPolicy").ConfigureAwait(false);

@@ -26,6 +26,7 @@ internal sealed class ObjectLists
                 .WithArgument("encoding-type", other),
         };
         (_call, _xml) = (call, new(root));
+        Regions.Announce(call);
     }
 
     /// <summary>Serves ListObjects.</summary>

@@ -39,6 +39,10 @@ internal static class Regions
     public static string Of(IStoreReader view, Bucket? bucket) =>
         bucket is not null && ConstraintOf(view, bucket) is { } constraint ? RegionOf(constraint) : Default;
 
+    /// <summary>Names the region of the request's bucket in the response.</summary>
+    public static void Announce(ApiCall call) =>
+        call.Response.Header("x-amz-bucket-region", Of(call.View, call.Bucket));
+
     /// <summary>Returns the ARN of a bucket.</summary>
     public static string ArnOf(string bucket) => $"arn:aws:s3:::{bucket}";
 

@@ -11,6 +11,7 @@ internal static class Tagging
     /// <summary>Serves GetObjectTagging.</summary>
     public static ValueTask GetObjectAsync(ApiCall call)
     {
+        call.RefuseMarker();
         ObjectVersion version = call.FindObject();
         ObjectHeaders.WriteVersion(call.Response, ObjectHeaders.IdOf(call.Bucket, version));
         return call.SendAsync(TagSets.ToXml(version.Tags));
@@ -19,6 +20,7 @@ internal static class Tagging
     /// <summary>Serves PutObjectTagging. A policy can ask about the new tags, so the check follows the body.</summary>
     public static async ValueTask PutObjectAsync(ApiCall call)
     {
+        call.RefuseMarker();
         call.NewTags = TagSets.FromXml(await call.ReadXmlAsync("Tagging").ConfigureAwait(false), TagSets.MaxOfObject);
         if (call.Access.ReadsTags) { await call.RenewAsync().ConfigureAwait(false); }
         await call.CommitAndSendAsync(200, () =>
@@ -29,8 +31,11 @@ internal static class Tagging
     }
 
     /// <summary>Serves DeleteObjectTagging.</summary>
-    public static ValueTask DeleteObjectAsync(ApiCall call) =>
-        call.CommitAndSendAsync(204, () => new SetTags(call.Bucket.Ref, call.Key, call.Version, []));
+    public static ValueTask DeleteObjectAsync(ApiCall call)
+    {
+        call.RefuseMarker();
+        return call.CommitAndSendAsync(204, () => new SetTags(call.Bucket.Ref, call.Key, call.Version, []));
+    }
 
     /// <summary>Serves GetBucketTagging. The stored document is the response.</summary>
     public static ValueTask GetBucketAsync(ApiCall call) =>

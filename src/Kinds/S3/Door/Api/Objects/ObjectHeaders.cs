@@ -20,7 +20,7 @@ internal static class ObjectHeaders
     private const int MaxStandardBytes = 8 * 1024;
 
     private static readonly string[] Spellings =
-        ["Content-Type", "Content-Encoding", "Content-Disposition", "Content-Language", "Cache-Control", "Expires"];
+        ["Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Content-Type", "Expires"];
 
     private static readonly string[] Standard = [.. Spellings.Select(static name => name.ToLowerInvariant())];
     private static readonly string[] Overrides = [.. Standard.Select(static name => OverridePrefix + name)];
