@@ -26,7 +26,8 @@ internal static class BatchWriteCall
         {
             TableDefinition table = await call.TableAsync(entry.Table).ConfigureAwait(false);
             ItemWrite write = entry.Write with { TableId = table.Id };
-            ItemRequests.ThrowIfInvalid(ItemRules.CheckKeyTypes(table, write.Item) ?? ItemRules.CheckWrite(table, write));
+            ItemRequests.ThrowIfInvalid(
+                ItemRules.CheckKeyTypes(table, write.Item) ?? ItemRules.CheckWrite(table, write));
             Batches.AddUnique(seen, table, table.KeyOf(write.Item));
             writes.Add(new(table, write));
         }
