@@ -75,8 +75,8 @@ public sealed class S3ClientTests(S3Cluster s3) : IClassFixture<S3Cluster>, IDis
         Tool.Result Bench(string secret) => Tool.Run(
             Tool.Find("env"),
             [
-                $"AWS_ACCESS_KEY_ID={SignedCluster.KeyId}", $"AWS_SECRET_ACCESS_KEY={secret}", ServerProcess.Binary,
-                "s3", "bench", "get", "--clients", "2", "--duration", "100ms",
+                $"AWS_ACCESS_KEY_ID={SignedCluster.KeyId}", $"AWS_SECRET_ACCESS_KEY={secret}", "AWS_REGION=eu-west-1",
+                ServerProcess.Binary, "s3", "bench", "get", "--clients", "2", "--duration", "100ms",
                 "--endpoints", $"127.0.0.1:{s3.Ports[0]}",
             ]);
 

@@ -1,3 +1,4 @@
+using System.Text;
 using Quorate.Bench.Signed;
 
 namespace Quorate.S3.Verbs;
@@ -13,7 +14,9 @@ internal sealed class ObjectLoad(LoadPlan plan) : SignedLoad(plan)
 
     protected override void CreateContainer(LoadConnection connection)
     {
-        (int status, _, string error) = connection.Send("PUT", $"/{Plan.Container}", []);
+        string settings = Plan.Region == "us-east-1" ? "" : "<CreateBucketConfiguration>"
+            + $"<LocationConstraint>{Plan.Region}</LocationConstraint></CreateBucketConfiguration>";
+        (int status, _, string error) = connection.Send("PUT", $"/{Plan.Container}", Encoding.UTF8.GetBytes(settings));
         if (status is not (200 or 409)) { throw Refusal("creating the bucket", status, error); }
     }
 
