@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Amazon.Runtime;
+using Amazon.Runtime.Internal;
 using Amazon.S3;
 using Amazon.S3.Model;
 using Quorate.Conformance.Tests.Transactions;
@@ -123,7 +124,9 @@ public sealed class NotificationTests : IDisposable
         AmazonS3Exception refusal =
             await Assert.ThrowsAsync<AmazonS3Exception>(() => s3.PutBucketNotificationAsync(rules, Stop));
         Assert.Equal("InvalidArgument", refusal.ErrorCode);
-        Assert.Contains(reason, refusal.ResponseBody.Split("<ArgumentValue1>")[1], StringComparison.Ordinal);
+        string header =
+            ((HttpErrorResponseException)refusal.InnerException!).Response.GetHeaderValue("x-quorate-reason");
+        Assert.Contains(reason, $"{header}{refusal.Message}".Split($"{arn}. ")[1], StringComparison.Ordinal);
     }
 
     private AmazonS3Client Connect()

@@ -1,8 +1,8 @@
 using Quorate.DynamoDb.Machine;
 using Quorate.DynamoDb.Machine.Expressions;
 using Quorate.DynamoDb.Machine.Values;
-using static Quorate.DynamoDb.Tests.Values.Samples;
 using Xunit;
+using static Quorate.DynamoDb.Tests.Values.Samples;
 
 namespace Quorate.DynamoDb.Tests.Values;
 

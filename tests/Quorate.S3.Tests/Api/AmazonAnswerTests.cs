@@ -2,8 +2,8 @@ using Quorate.Core;
 using Quorate.Fixtures;
 using Quorate.S3.Door.Api.Objects;
 using Quorate.S3.Machine.Index;
-using static Quorate.Fixtures.ApiCalls;
 using Xunit;
+using static Quorate.Fixtures.ApiCalls;
 
 namespace Quorate.S3.Tests.Api;
 

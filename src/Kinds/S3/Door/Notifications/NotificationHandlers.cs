@@ -77,12 +77,14 @@ internal static class NotificationHandlers
     private static S3Exception Refusal(List<(string Arn, RelayResult Result)> failures)
     {
         const string Wording = "Unable to validate the following destination configurations";
+        bool isDenial = failures.Exists(static one => one.Result.IsDenied);
         var refusal = new S3Exception(
             failures[0].Result.IsTransient ? S3Error.ServiceUnavailable : S3Error.InvalidArgument,
             $"{Wording}: {failures[0].Arn}. {failures[0].Result.Problem}")
         {
-            Wording = Wording,
-            IsDenial = failures.Exists(static one => one.Result.IsDenied),
+            // Most SDKs show only the message, and nobody could guess these two causes.
+            Wording = isDenial || failures[0].Result.IsTransient ? null : Wording,
+            IsDenial = isDenial,
         };
         foreach ((int i, (string arn, RelayResult result)) in failures.Index())
         {
