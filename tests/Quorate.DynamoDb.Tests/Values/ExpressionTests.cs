@@ -125,7 +125,7 @@ public sealed class ExpressionTests
         AssertInvalid("does not match schema type", () => Bind("p = :1"));
 
         static KeyCondition Bind(string text) =>
-            Parse("KeyCondition", text).BindKey("p", AttributeType.S, "c", AttributeType.N);
+            Parse("KeyCondition", text).BindKey(new(new("p", AttributeType.S), new("c", AttributeType.N)));
     }
 
     [Fact]
