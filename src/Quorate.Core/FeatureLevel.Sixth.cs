@@ -14,6 +14,14 @@ public static partial class FeatureLevel
     /// <summary>The locks of a part can be stored as hashes.</summary>
     public const int PackedLocks = SixthRelease;
 
+    // Resets.
+
+    /// <summary>A reset can roll back to a savepoint, and knows which consumers are still connected.</summary>
+    public const int Savepoints = SixthRelease;
+
+    /// <summary>After a reset, a queue of the seed has only the seed's bindings.</summary>
+    public const int SeededBindings = SixthRelease;
+
     // Queues and Kafka.
 
     /// <summary>A consumer of <c>/v1/messages</c> gets a redelivered message alone.</summary>

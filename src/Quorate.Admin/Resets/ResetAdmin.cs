@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Doors.Host;
 using Quorate.FrontDoors.Etcd.Protos;
@@ -10,21 +9,11 @@ using Quorate.StateMachines.KeyValue;
 
 namespace Quorate.Admin;
 
-/// <summary>What a member that allows resets returns its cluster to.</summary>
-/// <param name="Promised">The keyspaces that its settings create.</param>
-/// <param name="Seed">Identifies its seed; 0 if a new cluster is empty.</param>
-/// <param name="StartsLocked">True if its settings lock a new cluster.</param>
-/// <param name="ApplySeed">Applies the seed. It returns the reason of a failure, or null.</param>
-internal sealed record ResetTarget(
-    ImmutableArray<SeededKeyspace> Promised, ulong Seed, bool StartsLocked,
-    Func<CancellationToken, Task<string?>> ApplySeed);
-
 /// <summary>Returns a test cluster to its seed. See Resets.md.</summary>
 internal sealed class ResetAdmin(
     ServedKeyspace served, ClusterRecords records, KeyspaceAdmin keyspaces, UserSpreader spreader)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
 
     private static readonly RpcError NotForTests = new(
         GrpcStatus.FailedPrecondition,
@@ -32,6 +21,7 @@ internal sealed class ResetAdmin(
         + "--allow-reset");
 
     private readonly INodeClient _node = served.Node;
+    private readonly Dictionary<string, (SavepointMark Mark, bool Matches)> _compared = [];
     private Task _last = Task.CompletedTask;
     private ResetTarget? _target;
     private volatile bool _isConfigured;
@@ -60,7 +50,7 @@ internal sealed class ResetAdmin(
         await Interlocked.Exchange(ref _last, turn.Task).ConfigureAwait(false);
         try
         {
-            return await ResetAsync(target, call.Stop).ConfigureAwait(false) is { } error
+            return await ResetAsync(target, rollsBack: true, call.Stop).ConfigureAwait(false) is { } error
                 ? error
                 : RpcResult.Of(new ClusterResetResponse());
         }
@@ -78,7 +68,7 @@ internal sealed class ResetAdmin(
     /// <summary>Makes the present definitions the baseline of each shard that has none for this seed.</summary>
     public async Task RecordFirstBaselineAsync(CancellationToken stop)
     {
-        if (_target is not { Seed: not 0 } || _node.Level < FeatureLevel.Resets) { return; }
+        if (_target is not { SeedId: not 0 } || _node.Level < FeatureLevel.Resets) { return; }
         if (await HasConsentAsync(stop).ConfigureAwait(false))
         {
             await RecordBaselineAsync(stop).ConfigureAwait(false);
@@ -87,29 +77,38 @@ internal sealed class ResetAdmin(
 
     private async Task RecordBaselineAsync(CancellationToken stop)
     {
-        if (_target is not { Seed: not 0 and var seed }) { return; }
+        if (_target is not { SeedId: not 0 and var seed }) { return; }
         await CatchUpAsync(stop).ConfigureAwait(false);
         var record = new ResetCommand(Id: 0, seed);
         byte[] note = SeededKeyspace.Encode(SeededKeyspace.Of(_node.Keyspaces));
-        Task first = SendAsync(ShardId.First, record with { Note = note }, stop);
-        await Task.WhenAll(first, SendAllAsync(static _ => true, record, stop)).ConfigureAwait(false);
+        ILookup<string, string>? nobody =
+            _node.Level >= FeatureLevel.Savepoints ? Array.Empty<string>().ToLookup(static one => one) : null;
+        var round = new ResetRound(_node, spreader, _target.Seed?.Filled ?? Enumerable.Empty<string>(), nobody, stop);
+        Task first = round.SendFirstAsync(record with { Note = note });
+        await Task.WhenAll(first, round.SendAllAsync(static _ => true, record)).ConfigureAwait(false);
+        await SeededAsync(round, stop).ConfigureAwait(false);
     }
 
     public ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>
         !_isConfigured ? new(new ShardAnswer(RequestOutcome.NoShard, default))
             : _target is null ? new(new ShardAnswer(RequestOutcome.Done, default))
-            : ResetCalls.AnswerAsync(_node, shard, question, stop);
+            : ResetCalls.AnswerAsync(_node, _target, shard, question, stop);
 
     private static RpcCall AsMember(CancellationToken stop) => new(RequireLeader: false, stop) { IsMember = true };
 
-    private async Task<RpcError?> ResetAsync(ResetTarget target, CancellationToken gone)
+    private async Task<RpcError?> ResetAsync(ResetTarget target, bool rollsBack, CancellationToken gone)
     {
         using CancellationTokenSource limit = _node.Time.Limit(Limit, gone);
         CancellationToken stop = limit.Token;
         if (!await HasConsentAsync(stop).ConfigureAwait(false)) { return NotForTests; }
-        var reset = new ResetCommand(served.Member.Scheduler.NextRandom() | 1, target.Seed);
+        ILookup<string, string>? clients = _node.Level >= FeatureLevel.Savepoints
+            ? await ResetCalls.ClientsAsync(_node, target, stop).ConfigureAwait(false)
+            : null;
+        IEnumerable<string> filled = rollsBack && target.Seed is not null ? target.Seed.Filled.AsEnumerable() : [];
+        var round = new ResetRound(_node, spreader, filled, clients, stop);
+        var reset = new ResetCommand(served.Member.Scheduler.NextRandom() | 1, target.SeedId);
         ResetCommand first = reset with { NeedsBaseline = target.StartsLocked };
-        if (await SendAsync(ShardId.First, first, stop).ConfigureAwait(false) is not { } note)
+        if (await round.SendFirstAsync(first).ConfigureAwait(false) is not { } note)
         {
             return new(
                 GrpcStatus.FailedPrecondition,
@@ -125,9 +124,15 @@ internal sealed class ResetAdmin(
         }
 
         // Queues and topics come last, and then refuse the events that were on their way to them.
-        byte[] fences = await SendAllAsync(one => !TakesEvents(one), reset, stop).ConfigureAwait(false);
-        await SendAllAsync(TakesEvents, reset with { Fences = [.. fences] }, stop).ConfigureAwait(false);
-        if (await target.ApplySeed(gone).ConfigureAwait(false) is { } problem)
+        byte[] fences = await round.SendAllAsync(one => !TakesEvents(one), reset).ConfigureAwait(false);
+        await round.SendAllAsync(TakesEvents, reset with { Fences = [.. fences] }).ConfigureAwait(false);
+        HashSet<string> rolledBack = await SeededAsync(round, gone).ConfigureAwait(false);
+        if (rolledBack.Count < round.Touched)
+        {
+            return await ResetAsync(target, rollsBack: false, gone).ConfigureAwait(false);
+        }
+
+        if (target.Seed is { } seed && await seed.ReapplyAsync(rolledBack, gone).ConfigureAwait(false) is { } problem)
         {
             return new(GrpcStatus.FailedPrecondition, $"the cluster was emptied, but the seed failed: {problem}");
         }
@@ -183,35 +188,22 @@ internal sealed class ResetAdmin(
         SeededKeyspace? WantedAs(string name) => Array.Find(kept, one => one.Name == name);
     }
 
-    // Returns the joined replies. A split may add a shard meanwhile.
-    private async Task<byte[]> SendAllAsync(Func<Keyspace, bool> which, ResetCommand command, CancellationToken stop)
+    // A savepoint may include what a client wrote while the seed was applied, so each is compared with the seed once.
+    private async Task<HashSet<string>> SeededAsync(ResetRound round, CancellationToken stop)
     {
-        (HashSet<ShardId> sent, List<byte[]?> replies) = ([], []);
-        while (true)
+        HashSet<string> seeded = [];
+        foreach ((string keyspace, SavepointMark mark) in round.Savepoints)
         {
-            Keyspace[] chosen = [.. _node.Keyspaces.All.Where(which)];
-            ShardId[] shards = [.. chosen.SelectMany(static one => one.AfterSplit().Shards).Where(sent.Add)];
-            if (shards.Length == 0) { return [.. replies.SelectMany(static reply => reply!)]; }
-            replies.AddRange(
-                await Task.WhenAll(shards.Select(shard => SendAsync(shard, command, stop))).ConfigureAwait(false));
-        }
-    }
+            if (_compared.GetValueOrDefault(keyspace).Mark != mark)
+            {
+                bool matches = await _target!.Seed!.MatchesAsync(keyspace, mark.Entries, stop).ConfigureAwait(false);
+                _compared[keyspace] = (mark, matches);
+            }
 
-    // Repeats the command until the shard has applied it or is gone, and returns what follows the status.
-    private async Task<byte[]?> SendAsync(ShardId shard, ResetCommand command, CancellationToken stop)
-    {
-        while (!_node.Keyspaces.IsDeleted(shard))
-        {
-            command = command with { LockId = _node.Keyspaces.LockId };
-            ReadOnlyMemory<byte> reply =
-                await ResetCalls.ProposeAsync(_node, shard, command, stop).ConfigureAwait(false);
-            if (reply.Span is [(byte)ResetStatus.Done, .. var rest]) { return rest.ToArray(); }
-            if (reply.Span is [(byte)ResetStatus.NoBaseline]) { return null; }
-            if (reply.Span is [(byte)ResetStatus.Unlocked]) { await spreader.SpreadAsync(stop).ConfigureAwait(false); }
-            await Task.Delay(Pause, _node.Time, stop).ConfigureAwait(false);
+            if (_compared[keyspace].Matches) { seeded.Add(keyspace); }
         }
 
-        return [];
+        return seeded;
     }
 
     private async Task<bool> HasConsentAsync(CancellationToken stop)

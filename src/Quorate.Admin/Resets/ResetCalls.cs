@@ -16,6 +16,7 @@ internal static class ResetCalls
     private const byte Consent = 1;
     private const byte Propose = 2;
     private const byte CatchUp = 3;
+    private const byte Clients = 4;
 
     // A test may have paused a member.
     private static readonly TimeSpan MaxCatchUp = TimeSpan.FromMilliseconds(250);
@@ -54,6 +55,27 @@ internal static class ResetCalls
         return 2 * voters.Count(agreed.Contains) > voters.Length ? true : null;
     }
 
+    /// <summary>Returns the connected clients by keyspace. Those of a silent member count as gone.</summary>
+    public static async Task<ILookup<string, string>> ClientsAsync(
+        INodeClient node, ResetTarget target, CancellationToken stop)
+    {
+        using CancellationTokenSource limit = node.Time.Limit(MaxSilence, stop);
+        Task<ProposeResult>[] questions = [.. AskAll(node, node.ConnectedPeers(), Clients, limit.Token)];
+        Task answers = Task.WhenAll(questions);
+        await answers.WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        HashSet<(string Keyspace, string Client)> all = [.. target.Clients()];
+        foreach (Task<ProposeResult> question in questions.Where(static one => one.IsCompletedSuccessfully))
+        {
+            ReadOnlyMemory<byte> reply = (await question.ConfigureAwait(false)).Reply;
+            for (var from = new ByteReader(reply.Span); from.Remaining > 0 && !from.Failed;)
+            {
+                all.Add((from.Text(), from.Text()));
+            }
+        }
+
+        return all.ToLookup(static one => one.Keyspace, static one => one.Client);
+    }
+
     /// <summary>Proposes a command to any shard. The reply is empty if none has come.</summary>
     public static async Task<ReadOnlyMemory<byte>> ProposeAsync(
         INodeClient node, ShardId shard, ResetCommand command, CancellationToken stop)
@@ -73,13 +95,25 @@ internal static class ResetCalls
     }
 
     public static async ValueTask<ShardAnswer> AnswerAsync(
-        INodeClient node, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
+        INodeClient node, ResetTarget target, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop)
     {
         ReadOnlyMemory<byte> body = question[Prefix.Length..];
         if (body.Span is [Propose, .. var command] && ResetCommand.Is(command))
         {
             ProposeResult result = await node.ProposeAsync(shard, body[1..], stop).ConfigureAwait(false);
             return new(result.Outcome, result.Reply);
+        }
+
+        if (body.Span is [Clients])
+        {
+            var clients = new ByteWriter();
+            foreach ((string keyspace, string client) in target.Clients())
+            {
+                clients.Text(keyspace);
+                clients.Text(client);
+            }
+
+            return new(RequestOutcome.Done, clients.WrittenMemory);
         }
 
         if (body.Span is [CatchUp]) { await CatchUpAsync(node, stop).ConfigureAwait(false); }

@@ -18,6 +18,9 @@ namespace Quorate.Doors.Aws;
 /// <param name="memory">The connection's memory.</param>
 internal abstract class AwsCall(DoorScheduler scheduler, string id, MemoryClient memory)
 {
+    /// <summary>The header that names the region of a request without a signature, as that of a seed.</summary>
+    public const string RegionHeader = "x-amz-region-set";
+
     private const int MaxRegionLength = 64;
 
     /// <summary>The request line and the headers.</summary>
@@ -61,8 +64,8 @@ internal abstract class AwsCall(DoorScheduler scheduler, string id, MemoryClient
 
     /// <summary>The region that the signature names.</summary>
     public string Region =>
-        Header("authorization")?.Split('/', 4) is [_, _, { Length: > 0 and <= MaxRegionLength } region, _]
-        && !region.Contains(':') ? region : "us-east-1";
+        (Header("authorization")?.Split('/', 4) is [_, _, var signed, _] ? signed : Header(RegionHeader))
+        is { Length: > 0 and <= MaxRegionLength } region && !region.Contains(':') ? region : "us-east-1";
 
     /// <inheritdoc cref="HttpRequest.Header"/>
     public string? Header(string name) => Head.Header(name);

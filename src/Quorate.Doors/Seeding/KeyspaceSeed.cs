@@ -3,15 +3,16 @@ namespace Quorate.Doors.Seeding;
 /// <summary>Collects what a seed file declares for one keyspace.</summary>
 /// <param name="keyspace">The step that creates the keyspace.</param>
 /// <param name="kind">The name of its kind.</param>
-/// <param name="problems">Gets the errors of the file.</param>
-/// <param name="load">Reads a further file.</param>
-internal sealed class KeyspaceSeed(SeedStep keyspace, string kind, List<string> problems, Func<SeedNode, SeedNode> load)
+/// <param name="source">The file.</param>
+internal sealed class KeyspaceSeed(SeedStep keyspace, string kind, ISeedSource source)
 {
     private readonly OrderedDictionary<string, SeedStep> _steps = new(StringComparer.Ordinal);
 
     public SeedStep Keyspace => keyspace;
 
     public string Kind => kind;
+
+    public ISeedSource Source => source;
 
     /// <summary>Its definitions. Each comes after those that it needs.</summary>
     public IEnumerable<SeedStep> Steps => _steps.Values;
@@ -24,12 +25,14 @@ internal sealed class KeyspaceSeed(SeedStep keyspace, string kind, List<string> 
         foreach (SeedNode entry in entries ?? [])
         {
             try { read(entry); }
-            catch (SeedException e) { problems.Add(e.Message); }
+            catch (SeedException e) { source.Report(e.Message); }
         }
     }
 
-    /// <summary>Reads the file that a value names.</summary>
-    public SeedNode Load(SeedNode path) => load(path);
+    /// <summary>Returns a value, or the content of the file that it names.</summary>
+    public SeedNode Resolve(SeedNode value) => !value.IsScalar ? value
+        : source.Load(value) is [var only] ? only
+        : throw value.Error("the file must have exactly one document");
 
     /// <summary>Adds a definition, and returns it.</summary>
     public SeedStep Add(SeedStep step)

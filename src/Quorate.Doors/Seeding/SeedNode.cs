@@ -11,6 +11,8 @@ namespace Quorate.Doors.Seeding;
 /// <param name="text">A scalar as it was written, so that <c>1.10</c> can also be read as a string.</param>
 internal sealed class SeedNode(string file, long line, JsonValueKind kind, string text = "")
 {
+    public string File => file;
+
     /// <summary>Its line. The value of a field has the line of its name.</summary>
     public long Line => line;
 
@@ -29,7 +31,14 @@ internal sealed class SeedNode(string file, long line, JsonValueKind kind, strin
     /// <summary>The name of an entry, which may consist of nothing else.</summary>
     public string Name => IsScalar ? text : this["name"]!.Text;
 
-    public int Number => int.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
+    public int Number => int.Parse(NumberText, NumberStyles.Float, CultureInfo.InvariantCulture);
+
+    /// <summary>A number as JSON writes it, and any other scalar as it was written.</summary>
+    public string NumberText => kind == JsonValueKind.Number ? YamlNumbers.ToJson(text) ?? text : text;
+
+    /// <summary>A number as JSON writes it. It throws for infinity and NaN.</summary>
+    public string FiniteNumber => YamlNumbers.ToJson(text)
+        ?? throw Error("this number cannot be stored. If it is a string, put it in quotes");
 
     public bool Flag => bool.Parse(text);
 
@@ -37,6 +46,9 @@ internal sealed class SeedNode(string file, long line, JsonValueKind kind, strin
     public string FullPath => text.Length == 0 || text.Contains('\0', StringComparison.Ordinal)
         ? throw Error("the path is empty or invalid")
         : Path.GetFullPath(text.Replace('\\', '/'), Path.GetDirectoryName(Path.GetFullPath(file))!);
+
+    /// <summary>Returns a value of the same file.</summary>
+    public SeedNode Sibling(long at, JsonValueKind type, string content) => new(file, at, type, content);
 
     /// <summary>Returns a field, or null if it is absent or has no value.</summary>
     public SeedNode? this[string name] =>
@@ -60,7 +72,7 @@ internal sealed class SeedNode(string file, long line, JsonValueKind kind, strin
             new JsonObject(Fields.Select(static one => KeyValuePair.Create(one.Name, one.Value.ToJson()))),
         JsonValueKind.Array => new JsonArray([.. Items.Select(static one => one.ToJson())]),
         JsonValueKind.String => JsonValue.Create(text),
-        JsonValueKind.Number => JsonNode.Parse(text),
+        JsonValueKind.Number => JsonNode.Parse(FiniteNumber),
         JsonValueKind.Null => null,
         _ => JsonValue.Create(Flag),
     };

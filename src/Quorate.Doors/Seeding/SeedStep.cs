@@ -27,6 +27,12 @@ internal sealed class SeedStep(SeedNode at, string type, string name)
     /// <summary>A further step to which only its settings refer.</summary>
     public SeedStep? After { get; init; }
 
+    /// <summary>True if it comes after all data and all other definitions. No step can need it.</summary>
+    public bool FollowsData { get; init; }
+
+    /// <summary>True for a definition that a savepoint counts, as it counts keys, items and objects.</summary>
+    public bool IsEntry { get; init; }
+
     /// <summary>True if only a cluster that encrypts at rest accepts it.</summary>
     public bool NeedsEncryption { get; init; }
 

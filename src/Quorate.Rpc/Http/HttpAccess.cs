@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Microsoft.AspNetCore.Http;
+using HostNames = Quorate.Doors.Http1.HostNames;
 
 namespace Quorate.Rpc.Http;
 
@@ -10,14 +11,14 @@ namespace Quorate.Rpc.Http;
 /// </summary>
 internal sealed class HttpAccess
 {
-    private readonly ImmutableHashSet<string> _hosts;
+    private readonly ImmutableArray<string> _hosts;
     private readonly ImmutableHashSet<string> _origins;
 
     /// <param name="hosts">Allowed names, without ports. Empty, or <c>*</c> among them: any.</param>
     /// <param name="origins">Allowed origins; <c>http://localhost:*</c> is any port. Empty, or <c>*</c> among them: any.</param>
     public HttpAccess(ImmutableArray<string> hosts, ImmutableArray<string> origins)
     {
-        _hosts = hosts.Contains("*") ? [] : hosts.ToImmutableHashSet(StringComparer.OrdinalIgnoreCase);
+        _hosts = hosts;
         _origins = origins.Contains("*") ? [] : origins.ToImmutableHashSet(StringComparer.OrdinalIgnoreCase);
     }
 
@@ -26,7 +27,7 @@ internal sealed class HttpAccess
     {
         HttpResponse response = context.Response;
         string host = context.Request.Host.Host;
-        if (!context.Request.IsHttps && !_hosts.IsEmpty && !_hosts.Contains(host))
+        if (!context.Request.IsHttps && !HostNames.IsAllowed(host, _hosts))
         {
             Refuse(
                 response, StatusCodes.Status421MisdirectedRequest,

@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using Quorate.Admin;
 using Quorate.Doors.Host;
-using Quorate.Doors.Seeding;
 using Quorate.Rpc;
 using Quorate.Seeding;
 using Quorate.Settings;
@@ -27,23 +26,13 @@ internal static class MemberReset
         ulong id = seed is null ? Convert.ToUInt64(startsLocked) : IdOf(seed.File);
         IEnumerable<SeededKeyspace> promised = settings.KeyspaceListens.Where(static listen => listen.IsMade)
             .Select(static listen => new SeededKeyspace(listen.Keyspace, listen.MadeKind!.Machine.Id));
-        resets.Configure(new([.. promised.Distinct()], id, startsLocked, ApplyAsync));
+        IResetDoor[] tracking = [.. doors.Doors.OfType<IResetDoor>()];
+        foreach (IResetDoor door in tracking) { door.TrackClients(); }
+        resets.Configure(new(
+            [.. promised.Distinct()], id, startsLocked, seed, () => tracking.SelectMany(static one => one.Clients())));
         surroundings.Resettable?.Invoke(
             async stop => (await resets.Run(new(RequireLeader: false, stop))).Error?.Message);
         return resets;
-
-        async Task<string?> ApplyAsync(CancellationToken stop)
-        {
-            try
-            {
-                if (seed is not null) { await seed.ApplyAsync(stop); }
-                return null;
-            }
-            catch (SeedException e)
-            {
-                return e.Message;
-            }
-        }
     }
 
     private static ulong IdOf(SeedFile file)

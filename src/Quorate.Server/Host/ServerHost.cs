@@ -74,7 +74,7 @@ internal static class ServerHost
             }
 
             string? rootPassword = RootPassword.Read(settings);
-            seedFile = settings.Seed.Length > 0 ? new(settings.Seed) : null;
+            seedFile = settings.Seed.Length > 0 ? new(settings.Seed, surroundings.SeedRegion) : null;
 
             // A pod may set its directory aside. Without its key, it would then start a member in plaintext.
             if (settings.StatefulSetReplicas > 0) { KeysFile.Read(new RealFileSystem(settings.DataDir), masterKeys); }

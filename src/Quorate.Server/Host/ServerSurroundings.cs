@@ -29,6 +29,9 @@ internal sealed record ServerSurroundings
     /// <summary>Is told that clients can connect. There may be no leader yet.</summary>
     public Action<NodeRuntime>? Listening { get; init; }
 
+    /// <summary>The AWS region of a seed file that declares none. Default: null, us-east-1.</summary>
+    public string? SeedRegion { get; init; }
+
     /// <summary>Gets a function that resets the cluster without a login, and returns an error or null.</summary>
     public Action<Func<CancellationToken, Task<string?>>>? Resettable { get; init; }
 

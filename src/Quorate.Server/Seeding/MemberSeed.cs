@@ -1,3 +1,4 @@
+using Quorate.Admin;
 using Quorate.Core;
 using Quorate.Doors.Host;
 using Quorate.Doors.Seeding;
@@ -7,7 +8,7 @@ using Quorate.Node.Logging;
 namespace Quorate.Seeding;
 
 /// <summary>Applies the file of <c>--seed</c> from within a member.</summary>
-internal sealed class MemberSeed(SeedFile file, INodeClient node, DoorHost doors, INodeLog log)
+internal sealed class MemberSeed(SeedFile file, INodeClient node, DoorHost doors, INodeLog log) : IResetSeed
 {
     /// <summary>What the health checks report meanwhile.</summary>
     public const string Objection = "the seed file has not been applied yet";
@@ -20,11 +21,44 @@ internal sealed class MemberSeed(SeedFile file, INodeClient node, DoorHost doors
     /// <summary>The names of the keyspaces that the seed uses.</summary>
     public IEnumerable<string> Keyspaces => file.Keyspaces.Keys;
 
+    /// <inheritdoc/>
+    public IReadOnlySet<string> Filled => field ??=
+        file.Keyspaces.Where(static one => one.Value.Data.Exists(static data => data.Entries.Any()))
+            .Select(static one => one.Key).ToHashSet();
+
     private IEnumerable<SeedStep> AllSteps => file.Steps.Concat(file.Data.SelectMany(static one => one.Entries));
 
-    /// <summary>Applies all of the seed again, after a reset has emptied the cluster.</summary>
-    /// <exception cref="SeedException">A step has failed.</exception>
-    public Task ApplyAsync(CancellationToken stop) => RunAsync(journal: null, stop);
+    /// <inheritdoc/>
+    public async Task<bool> MatchesAsync(string keyspace, ulong entries, CancellationToken stop)
+    {
+        using SeedRun run = NewRun(journal: null, stop);
+        KeyspaceSeed seed = file.Keyspaces[keyspace];
+        try
+        {
+            return await run.HasExactlyAsync(
+                seed.Steps.Where(static one => one.IsEntry).Concat(seed.Data.SelectMany(static one => one.Entries)),
+                entries);
+        }
+        catch (SeedException)
+        {
+            return false; // Applying the seed again reports the cause.
+        }
+    }
+
+    /// <inheritdoc/>
+    public async Task<string?> ReapplyAsync(IReadOnlySet<string> rolledBack, CancellationToken stop)
+    {
+        try
+        {
+            IEnumerable<KeyspaceSeed> emptied = Keyspaces.Except(rolledBack).Select(name => file.Keyspaces[name]);
+            await RunAsync(journal: null, emptied.SelectMany(static one => one.Data), stop);
+            return null;
+        }
+        catch (SeedException e)
+        {
+            return e.Message;
+        }
+    }
 
     /// <summary>Returns once each step has been applied, by any member and at any time in the cluster's life.</summary>
     /// <exception cref="SeedException">The cluster refuses a step.</exception>
@@ -58,7 +92,7 @@ internal sealed class MemberSeed(SeedFile file, INodeClient node, DoorHost doors
                 return "a learner or a standby member cannot apply it; start a voting member with the same --seed";
             }
 
-            await journal.HoldAsync(held => RunAsync(journal, held), stop);
+            await journal.HoldAsync(held => RunAsync(journal, file.Data, held), stop);
             return null;
         }
         catch (SeedException e) when (e.IsTransient)
@@ -67,7 +101,14 @@ internal sealed class MemberSeed(SeedFile file, INodeClient node, DoorHost doors
         }
     }
 
-    private async Task RunAsync(SeedJournal? journal, CancellationToken stop)
+    private SeedRun NewRun(SeedJournal? journal, CancellationToken stop) =>
+        new(file, keyspace => new MemberLink(doors, keyspace, stop), node.Time, stop)
+        {
+            Journal = journal,
+            IsAfterReset = journal is null,
+        };
+
+    private async Task RunAsync(SeedJournal? journal, IEnumerable<SeedData> data, CancellationToken stop)
     {
         if (journal is not null && await journal.SkipRestoredAsync(AllSteps, stop) is > 0 and int count)
         {
@@ -83,13 +124,9 @@ internal sealed class MemberSeed(SeedFile file, INodeClient node, DoorHost doors
             await Task.Delay(Pause, node.Time, stop);
         }
 
-        using var run = new SeedRun(file, keyspace => new MemberLink(doors, keyspace, stop), node.Time, stop)
-        {
-            Journal = journal,
-            IsAfterReset = journal is null,
-        };
+        using SeedRun run = NewRun(journal, stop);
         SeedChange[] plan = await run.PlanAsync(node.RequiresEncryption);
-        await run.ApplyAsync(file.Data);
+        await run.ApplyAsync(data);
         foreach (SeedChange skipped in plan.Where(static one => one.Action == SeedAction.Skip))
         {
             string reason = $"{skipped.Step} needs something that has been deleted; 'quorate apply' creates both";

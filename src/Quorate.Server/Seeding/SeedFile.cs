@@ -7,25 +7,50 @@ using Quorate.StateMachines.Cluster;
 namespace Quorate.Seeding;
 
 /// <summary>A seed file that has passed all checks which need no cluster.</summary>
-internal sealed class SeedFile
+internal sealed class SeedFile : ISeedSource
 {
+    /// <summary>The AWS region if nothing names one.</summary>
+    public const string DefaultRegion = "us-east-1";
+
+    private readonly List<(string Keyspace, string Type, SeedNode Name)> _expected = [];
     private readonly OrderedDictionary<string, KeyspaceSeed> _keyspaces = new(StringComparer.Ordinal);
     private readonly HashSet<string> _filled = [];
     private readonly List<string> _problems = [];
 
     /// <summary>Reads a file, and checks it together with the files and folders that it names.</summary>
+    /// <param name="path">The file.</param>
+    /// <param name="region">The AWS region if the file declares none.</param>
     /// <exception cref="SeedException">It has errors. The message has a line for each.</exception>
-    public SeedFile(string path)
+    public SeedFile(string path, string? region = null)
     {
         SeedNode root = SeedText.Read(path);
         SeedSchema.Check(root);
+        DeclaredRegion = root["region"] is not { } declared ? null
+            : declared.Text.Length is > 0 and <= 64 && declared.Text.All(IsOfRegion) ? declared.Text
+            : throw declared.Error("a region has lowercase letters, digits and hyphens, as in eu-west-1");
+        Region = DeclaredRegion ?? region ?? DefaultRegion;
         KeyspaceSeed cluster = Add(root, KeyspaceRules.DefaultName, Etcd);
         cluster.Each(root.List("keyspaces"), entry => Fill(entry, Add(entry, entry.Name, entry["kind"]?.Text ?? Etcd)));
         cluster.Each([root], _ => Fill(root, keyspace: null));
         UserSeed.Read(root, cluster);
+        foreach ((string keyspace, string type, SeedNode name) in _expected)
+        {
+            if (_keyspaces.GetValueOrDefault(keyspace)?.Steps.Any(one => (one.Type, one.Name) == (type, name.Text))
+                != true)
+            {
+                Report(name.Locate($"the file declares no valid {type} '{name.Text}'"));
+            }
+        }
+
         SeedException.ThrowIfAny(_problems);
         Steps = [.. _keyspaces.Values.SelectMany(static one => one.Steps.Prepend(one.Keyspace))];
     }
+
+    /// <summary>The AWS region that the file names, or null.</summary>
+    public string? DeclaredRegion { get; }
+
+    /// <inheritdoc/>
+    public string Region { get; }
 
     /// <summary>Its definitions. Each comes after those that it needs.</summary>
     public IReadOnlyList<SeedStep> Steps { get; }
@@ -52,13 +77,26 @@ internal sealed class SeedFile
         }
     }
 
-    private static SeedNode Load(SeedNode path) => File.Exists(path.FullPath)
-        ? SeedText.Read(path.FullPath)
-        : throw path.Error($"the file {path.FullPath} does not exist");
+    /// <inheritdoc/>
+    public void Report(string problem) => _problems.Add(problem);
+
+    /// <inheritdoc/>
+    public IReadOnlyList<SeedNode> Load(SeedNode path) => SeedText.ReadAll(Existing(path));
+
+    /// <inheritdoc/>
+    public SeedNode LoadText(SeedNode path) => SeedText.ReadPlain(Existing(path));
+
+    /// <inheritdoc/>
+    public void Expect(string keyspace, string type, SeedNode name) => _expected.Add((keyspace, type, name));
+
+    private static bool IsOfRegion(char letter) => letter is (>= 'a' and <= 'z') or (>= '0' and <= '9') or '-';
+
+    private static string Existing(SeedNode path) =>
+        File.Exists(path.FullPath) ? path.FullPath : throw path.Error($"the file {path.FullPath} does not exist");
 
     private KeyspaceSeed Add(SeedNode entry, string name, string kind)
     {
-        var keyspace = new KeyspaceSeed(KeyspaceSteps.Declare(entry, name, kind), kind, _problems, Load);
+        var keyspace = new KeyspaceSeed(KeyspaceSteps.Declare(entry, name, kind), kind, this);
         return _keyspaces.TryAdd(name, keyspace) ? keyspace : throw entry.Error(name == KeyspaceRules.DefaultName
             ? "the keyspace default always exists; put its keys under 'etcd' at the top level"
             : $"the keyspace {name} is already declared on line {_keyspaces[name].Keyspace.At.Line}");

@@ -83,12 +83,25 @@ internal sealed class SeedRun(
         }
     }
 
+    /// <summary>True if there is this number of steps, and the cluster has each of them as it is declared.</summary>
+    public async Task<bool> HasExactlyAsync(IEnumerable<SeedStep> steps, ulong count)
+    {
+        if ((ulong)steps.LongCount() != count) { return false; }
+        foreach (SeedStep[] chunk in steps.Chunk(ChunkSize))
+        {
+            SeedState[] states = await Task.WhenAll(chunk.Select(InspectAsync));
+            if (states.Any(static one => one != SeedState.Same)) { return false; }
+        }
+
+        return true;
+    }
+
     /// <summary>Carries out the plan, and loads the missing entries of some data.</summary>
     /// <exception cref="SeedException">A step has failed. Another run completes the rest.</exception>
     public async Task ApplyAsync(IEnumerable<SeedData> data)
     {
         Dictionary<SeedStep, Task> done = [];
-        foreach (SeedStep step in file.Steps.Where(_plan.ContainsKey))
+        foreach (SeedStep step in file.Steps.Where(one => _plan.ContainsKey(one) && !one.FollowsData))
         {
             done[step] = DefineAsync(step, [.. Before(step).Select(other => done[other])]);
         }
@@ -98,6 +111,8 @@ internal sealed class SeedRun(
             .. done.Values,
             .. data.Where(one => done.ContainsKey(one.Owner)).Select(one => LoadAsync(one, done[one.Owner])),
         ]);
+        await Task.WhenAll(
+            file.Steps.Where(one => _plan.ContainsKey(one) && one.FollowsData).Select(one => DefineAsync(one, [])));
     }
 
     /// <inheritdoc/>

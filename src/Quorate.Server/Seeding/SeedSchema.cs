@@ -40,10 +40,10 @@ internal sealed class SeedSchema
 
         // Programs write 3.0 for 3, but 1.000 may mean a thousand.
         "integer" => int.TryParse(
-            value.Text is [.. var whole, '.', '0'] ? whole : value.Text, NumberStyles.AllowLeadingSign,
+            value.NumberText is [.. var whole, '.', '0'] ? whole : value.NumberText, NumberStyles.AllowLeadingSign,
             CultureInfo.InvariantCulture, out _),
-        "number" => double.TryParse(value.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
-            && double.IsFinite(number),
+        "number" => double.TryParse(value.NumberText, NumberStyles.Float, CultureInfo.InvariantCulture, out double real)
+            && double.IsFinite(real),
         "boolean" => bool.TryParse(value.Text, out _),
         _ => value.IsScalar,
     };
@@ -81,6 +81,8 @@ internal sealed class SeedSchema
         (JsonObject known, JsonNode? others) = (rule["properties"]?.AsObject() ?? [], rule["additionalProperties"]);
         foreach ((string name, SeedNode value) in mapping.Fields)
         {
+            // The schema's only pattern is that of the blocks in which a file keeps its anchors.
+            if (rule["patternProperties"] is not null && name.StartsWith("x-", StringComparison.Ordinal)) { continue; }
             if (known[name] is { } own)
             {
                 if (value.Kind != JsonValueKind.Null) { Check(value, own, $"'{name}'"); }

@@ -1,6 +1,6 @@
+using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using Quorate.Doors.Seeding;
 using Quorate.Settings;
 using YamlDotNet.Core;
@@ -9,7 +9,7 @@ using YamlDotNet.Core.Events;
 namespace Quorate.Seeding;
 
 /// <summary>Parses a file of YAML or JSON. Errors never quote a value, because it may be a password.</summary>
-internal sealed partial class SeedText
+internal sealed class SeedText
 {
     private const int MaxBytes = 16 * 1024 * 1024;
     private const int MaxDepth = 30;
@@ -26,26 +26,64 @@ internal sealed partial class SeedText
 
     /// <summary>Reads a file.</summary>
     /// <exception cref="SeedException">It cannot be read or parsed.</exception>
-    public static SeedNode Read(string path)
+    public static SeedNode Read(string path) => ReadAll(path) switch
     {
-        byte[] utf8 = ConfigText.Read(path, out string problem, MaxBytes) ?? throw new SeedException(problem);
-        var text = new SeedText(path, utf8);
+        [var only] => only,
+        [] => throw new SeedException($"{path} line 1: the file is empty"),
+        [_, var second, ..] => throw second.Error("a second document begins; remove it, or the '---' before it"),
+    };
+
+    /// <summary>Reads all documents of a file, which may be JSON Lines, and may be compressed.</summary>
+    /// <exception cref="SeedException">It cannot be read or parsed.</exception>
+    public static List<SeedNode> ReadAll(string path)
+    {
+        var text = new SeedText(path, BytesOf(path));
         bool isJson = Path.GetExtension(path).ToUpperInvariant() is not (".YAML" or ".YML")
-            && utf8.AsSpan().TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[' or (byte)'/', ..];
+            && text._utf8.AsSpan().TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[' or (byte)'/', ..];
         return isJson ? text.ReadJson() : text.ReadYaml();
     }
 
-    // Anything else, such as 007 or "no", stays a string.
+    /// <summary>Reads a file as one string.</summary>
+    /// <exception cref="SeedException">It cannot be read.</exception>
+    public static SeedNode ReadPlain(string path) =>
+        new(path, line: 1, JsonValueKind.String, Encoding.UTF8.GetString(BytesOf(path)));
+
+    private static byte[] BytesOf(string path)
+    {
+        string problem;
+        return (path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)
+            ? ConfigText.ToUtf8(path, Decompress(path), out problem)
+            : ConfigText.Read(path, out problem, MaxBytes)) ?? throw new SeedException(problem);
+    }
+
+    private static byte[] Decompress(string path)
+    {
+        try
+        {
+            // A stream that was cut short ends without an error, so its length is compared with the trailer's.
+            using FileStream file = File.OpenRead(path);
+            using var packed = new GZipStream(file, CompressionMode.Decompress);
+            byte[] buffer = GC.AllocateUninitializedArray<byte>(MaxBytes + 1);
+            int length = packed.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false);
+            if (length > MaxBytes) { throw new SeedException($"{path} has more than 16 MiB when it is decompressed"); }
+            file.Seek(-sizeof(int), SeekOrigin.End);
+            using var trailer = new BinaryReader(file);
+            return trailer.ReadUInt32() <= length ? buffer[..length] : throw new IOException("it is cut short");
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
+        {
+            throw new SeedException($"{path} cannot be read as gzip: {e.Message.TrimEnd('.')}", e);
+        }
+    }
+
+    // These are the types of YAML 1.2, in which "no" is a string.
     private static JsonValueKind KindOf(string plain) => plain switch
     {
         "" or "~" or "null" or "Null" or "NULL" => JsonValueKind.Null,
         "true" or "True" or "TRUE" => JsonValueKind.True,
         "false" or "False" or "FALSE" => JsonValueKind.False,
-        _ => JsonNumber().IsMatch(plain) ? JsonValueKind.Number : JsonValueKind.String,
+        _ => YamlNumbers.IsNumber(plain) ? JsonValueKind.Number : JsonValueKind.String,
     };
-
-    [GeneratedRegex(@"\A-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?\z")]
-    private static partial Regex JsonNumber();
 
     private SeedException Error(long line, string problem) => new($"{_path} line {line}: {problem}");
 
@@ -61,17 +99,20 @@ internal sealed partial class SeedText
         return new(_path, line, JsonValueKind.Object) { Fields = fields };
     }
 
-    private SeedNode ReadJson()
+    private List<SeedNode> ReadJson()
     {
-        var json = new Utf8JsonReader(
-            _utf8,
-            new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip, MaxDepth = MaxDepth });
+        var json = new Utf8JsonReader(_utf8, new()
+        {
+            AllowMultipleValues = true,
+            AllowTrailingCommas = true,
+            CommentHandling = JsonCommentHandling.Skip,
+            MaxDepth = MaxDepth,
+        });
         try
         {
-            json.Read();
-            SeedNode root = ReadJson(ref json, LineOf(ref json));
-            json.Read(); // It throws if anything follows.
-            return root;
+            List<SeedNode> documents = [];
+            while (json.Read()) { documents.Add(ReadJson(ref json, LineOf(ref json))); }
+            return documents;
         }
         catch (JsonException e)
         {
@@ -123,23 +164,22 @@ internal sealed partial class SeedText
         }
     }
 
-    private SeedNode ReadYaml()
+    private List<SeedNode> ReadYaml()
     {
         string text = Encoding.UTF8.GetString(_utf8);
         var yaml = new Parser(new StringReader(text));
         try
         {
-            SeedNode? root = null;
+            List<SeedNode> documents = [];
             yaml.Consume<StreamStart>();
             while (yaml.TryConsume<DocumentStart>(out _))
             {
                 SeedNode document = ReadYaml(yaml, at: null, depth: 0);
                 yaml.Consume<DocumentEnd>();
-                if (document.Kind == JsonValueKind.Null) { continue; }
-                root = root is null ? document : throw document.Error("a second document begins; remove the '---'");
+                if (document.Kind != JsonValueKind.Null) { documents.Add(document); }
             }
 
-            return root ?? throw Error(1, "the file is empty");
+            return documents;
         }
         catch (YamlException e)
         {

@@ -454,7 +454,8 @@ internal static class SettingKeys
 
     public static readonly SettingKey HostWhitelist = new(
         "host-whitelist", "names", "all names",
-        "The host names that unencrypted HTTP requests may use for this server. `*` allows all names.");
+        "The host names that unencrypted HTTP requests may use for this server. `*` allows all names, `*.DOMAIN` "
+        + "those below a domain, and `<local>` IP addresses and names without a dot.");
 
     public static readonly SettingKey CertFile = new(
         "cert-file", "path", "none",

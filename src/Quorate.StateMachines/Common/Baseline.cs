@@ -9,6 +9,8 @@ namespace Quorate.StateMachines.Common;
 /// <code>
 /// 0A 03 'b' row   the value that the row had
 /// 0A 03 'n'       the sender's note
+/// 0A 03 'o' ...   what the kind remembers for longer than one reset
+/// 0A 03 'p', 'u'  see Savepoint
 /// 0A 03 'r'       the id of the last reset u64 | its reply
 /// 0A 03 's'       the id of the seed u64
 /// 0A 03 't' ...   what the kind remembers until the next reset

@@ -23,6 +23,7 @@ public abstract class KindMachine
     protected KindMachine()
     {
         _common = new(ProtocolRequiresLogin);
+        Savepoint = new(IsDataRow);
         TransactionBook = new() { PartNeedsQuota = part => Parts?.NeedsQuota(part) != false };
     }
 
@@ -68,10 +69,14 @@ public abstract class KindMachine
     /// <summary>The keyspace's users.</summary>
     private protected AuthBook Users => _common.Users;
 
+    /// <summary>Keeps the old values of the data that the kind writes through it.</summary>
+    private protected Savepoint Savepoint { get; }
+
     /// <inheritdoc cref="IStateMachine.Open"/>
     public void Open(IStoreReader store)
     {
         _common.Open(store);
+        Savepoint.Open(store);
         TransactionBook.Open(store, OutcomesOfSlot);
         OpenOwn(store);
     }
@@ -88,7 +93,8 @@ public abstract class KindMachine
     public void Apply(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
     {
         ReplyBytes = 0;
-        if (TransactionCommand.Is(command.Payload) && TransactionBook.TryApply(command, Parts, store, reply))
+        if (TransactionCommand.Is(command.Payload)
+            && TransactionBook.TryApply(command, Parts, Savepoint.Over(store), reply))
         {
             TransactionApplied(command, store, reply);
             ReplyBytes = Math.Max(ReplyBytes, reply.Length);
@@ -97,9 +103,7 @@ public abstract class KindMachine
 
         if (ResetCommand.Read(command) is { } reset)
         {
-            if (!_common.BeginReset(reset, DefinitionRows(), store, reply)) { return; }
-            ResetOwn(command, store, reply);
-            ShardReset.End(reset, store, reply);
+            Reset(reset, command, store, reply);
             return;
         }
 
@@ -137,12 +141,21 @@ public abstract class KindMachine
     protected virtual byte[][] DefinitionRows() => [];
 
     /// <summary>Deletes the kind's data, and returns its definitions to the <see cref="Baseline"/>.</summary>
-    /// <param name="command">The reset.</param>
+    /// <remarks>If the shard has a savepoint, the kind either rolls back to it or deletes it.</remarks>
+    /// <param name="reset">The reset.</param>
+    /// <param name="command">Its entry.</param>
     /// <param name="store">The store, whose users are reset already.</param>
     /// <param name="fences">Takes a <see cref="RelayCursor"/> for the events that the kind may be relaying.</param>
-    protected virtual void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
+    protected virtual void ResetOwn(
+        ResetCommand reset, in CommittedCommand command, IStoreWriter store, ByteWriter fences)
     {
     }
+
+    /// <summary>True for the rows whose old values a savepoint keeps.</summary>
+    protected virtual bool IsDataRow(ReadOnlySpan<byte> row) => false;
+
+    /// <summary>Writes the note of a new savepoint, and counts the shard's entries. Null refuses it.</summary>
+    protected virtual long? PrepareSavepoint(in CommittedCommand command, IStoreWriter store, ByteWriter note) => null;
 
     /// <summary>Lets a kind with users of its own protocol follow a change of the cluster's users.</summary>
     /// <param name="command">The command that may have changed the copy, or whether it counts.</param>
@@ -182,5 +195,28 @@ public abstract class KindMachine
     /// <summary>Does the kind's work that is due. There may be none: the timer also fires for tokens.</summary>
     protected virtual void ApplyOwnTimer(LogIndex index, long due, IStoreWriter store)
     {
+    }
+
+    private void Reset(ResetCommand reset, in CommittedCommand command, IStoreWriter store, ByteWriter reply)
+    {
+        bool begins = _common.BeginReset(reset, DefinitionRows(), store, reply);
+        Savepoint.Open(store);
+        if (begins)
+        {
+            ResetOwn(reset, command, store, reply);
+            ShardReset.End(reset, store, reply);
+        }
+        else if (reset is { Id: 0, UsesSavepoint: true })
+        {
+            var note = new ByteWriter();
+            if (Savepoint.MarkOf(store) == default && PrepareSavepoint(command, store, note) is { } entries)
+            {
+                Savepoint.Write(store, new(command.Index.Value, (ulong)entries), note.Written);
+            }
+
+            Savepoint.MarkOf(store).Write(reply);
+        }
+
+        Savepoint.Open(store);
     }
 }

@@ -20,6 +20,28 @@ public enum ResetStatus : byte
     NoBaseline = 0xD3,
 }
 
+/// <summary>Identifies the savepoint that a shard has after a <see cref="ResetCommand"/>.</summary>
+/// <param name="Id">The entry that set it, or 0 if the shard has none.</param>
+/// <param name="Entries">The number of keys, items, buckets and objects that the shard had then.</param>
+public readonly record struct SavepointMark(ulong Id, ulong Entries)
+{
+    /// <summary>The length of its encoding.</summary>
+    public const int Bytes = 2 * sizeof(ulong);
+
+    /// <summary>Reads it from the start of some bytes.</summary>
+    public static SavepointMark Read(ReadOnlySpan<byte> bytes)
+    {
+        var from = new ByteReader(bytes);
+        return new(from.U64(), from.U64());
+    }
+
+    internal void Write(ByteWriter to)
+    {
+        to.U64(Id);
+        to.U64(Entries);
+    }
+}
+
 /// <summary>Returns a shard of any kind to its <see cref="Baseline"/>, or records that baseline.</summary>
 /// <param name="Id">Identifies the reset, so that a repetition deletes nothing. 0 records the baseline.</param>
 /// <param name="Seed">Identifies the seed. The baseline of another seed counts as none.</param>
@@ -37,6 +59,18 @@ public sealed record ResetCommand(ulong Id, ulong Seed)
     /// <summary>The replies of shards that relay events. They name the events that must no longer arrive.</summary>
     public ImmutableArray<byte> Fences { get; init; } = [];
 
+    /// <summary>
+    /// True to set a <see cref="Savepoint"/> together with the baseline, or to roll back to it. A reply that is
+    /// <see cref="ResetStatus.Done"/> then ends with a <see cref="SavepointMark"/>.
+    /// </summary>
+    public bool UsesSavepoint { get; init; }
+
+    /// <summary>
+    /// What the doors have reported about the keyspace's connected clients, in the kind's own words. It is null below
+    /// <see cref="FeatureLevel.Savepoints"/>, where <see cref="UsesSavepoint"/> has no effect either.
+    /// </summary>
+    public IReadOnlyList<string>? Clients { get; init; }
+
     /// <summary>True if the bytes are meant as such a command.</summary>
     public static bool Is(ReadOnlySpan<byte> command) => command is [KvCommand.Format, (byte)KvCommand.Kind.Reset, ..];
 
@@ -51,6 +85,9 @@ public sealed record ResetCommand(ulong Id, ulong Seed)
         to.Bool(NeedsBaseline);
         to.Bytes(Note.Span);
         to.Bytes(Fences.AsSpan());
+        if (Clients is null) { return to.ToArray(); }
+        to.Bool(UsesSavepoint);
+        foreach (string client in Clients) { to.Text(client); }
         return to.ToArray();
     }
 
@@ -66,6 +103,11 @@ public sealed record ResetCommand(ulong Id, ulong Seed)
             Note = from.Bytes().ToArray(),
             Fences = [.. from.Bytes()],
         };
-        return from.AtEnd ? reset : null;
+        if (from.AtEnd) { return reset; }
+
+        // An entry's level can fall after an election, but the sender has seen that all members know these fields.
+        (bool usesSavepoint, List<string> clients) = (from.Bool(), []);
+        while (from.Remaining > 0 && !from.Failed) { clients.Add(from.Text()); }
+        return from.AtEnd ? reset with { UsesSavepoint = usesSavepoint, Clients = clients } : null;
     }
 }

@@ -18,6 +18,7 @@ internal static class ShardReset
             Baseline.Clear(store, Baseline.Row('b'));
             Baseline.Clear(store, Baseline.Row('n'));
             Baseline.Clear(store, Baseline.Row('s'));
+            Savepoint.Delete(store);
             if (reset.Id == 0) { Record(reset, definitions, store); }
         }
 
@@ -43,6 +44,7 @@ internal static class ShardReset
         Baseline.Clear(store, TransactionRows.Outcomes);
         Baseline.Clear(store, TransactionRows.Claims);
         foreach ((byte[] key, _) in Baseline.Read(store, Baseline.Temporary([]))) { store.Delete(key); }
+        if (!reset.UsesSavepoint) { Savepoint.Delete(store); }
         reply.U8((byte)ResetStatus.Done);
         if (store.TryGet(Baseline.Row('n'), out ReadOnlySpan<byte> note)) { reply.Raw(note); }
         return true;
@@ -54,9 +56,12 @@ internal static class ShardReset
         }
     }
 
-    /// <summary>Keeps the reply for a repetition.</summary>
-    public static void End(ResetCommand reset, IStoreWriter store, ByteWriter reply) =>
+    /// <summary>Ends the reply, and keeps it for a repetition.</summary>
+    public static void End(ResetCommand reset, IStoreWriter store, ByteWriter reply)
+    {
+        if (reset.UsesSavepoint) { Savepoint.MarkOf(store).Write(reply); }
         Put(store, 'r', reset.Id, reply.Written);
+    }
 
     private static void Record(ResetCommand reset, byte[][] definitions, IStoreWriter store)
     {

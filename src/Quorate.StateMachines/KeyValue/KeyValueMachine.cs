@@ -71,7 +71,7 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
         if (TransactionCommand.Is(command.Payload) && TryApplyTransaction(command, store, reply)) { return; }
         if (ResetCommand.Read(command) is { } reset)
         {
-            Reset(reset, store, reply);
+            Reset(reset, command.Index, store, reply);
             return;
         }
 
@@ -118,15 +118,39 @@ public sealed class KeyValueMachine(KeyCacheMemory memory, Catalog? catalog = nu
     }
 
     // To watchers and holders of leases, a reset looks like a deletion and an expiry.
-    private void Reset(ResetCommand reset, IStoreWriter store, ByteWriter reply)
+    private void Reset(ResetCommand reset, LogIndex entry, IStoreWriter store, ByteWriter reply)
     {
         const long KeptRevisions = 1000; // For watchers that lag.
-        if (_isRestoring) { Refuse(reply, KvRefusal.Restoring); }
-        if (_isRestoring || !ShardReset.Begin(reset, _auth, _alarms, definitions: [], store, reply)) { return; }
-        _writer.Start(store, Meta.Current);
-        _writer.DeleteMany(from: [0], rangeEnd: [0], long.MaxValue, out _);
-        if (_writer.HasChanged) { Advance(store); }
-        _writer.End();
+        if (_isRestoring)
+        {
+            Refuse(reply, KvRefusal.Restoring);
+            return;
+        }
+
+        if (!ShardReset.Begin(reset, _auth, _alarms, definitions: [], store, reply))
+        {
+            if (reset is not { Id: 0, UsesSavepoint: true }) { return; }
+            if (Savepoint.MarkOf(store) == default) { KvSavepoint.Set(store, entry, Meta.Current); }
+            Savepoint.MarkOf(store).Write(reply);
+            return;
+        }
+
+        if (KvSavepoint.Changes(store, Meta.Compacted) is { } changes)
+        {
+            WriteRevision([.. changes.Select(static one => new KvCommand.DeleteRange(one.Key, default))], store);
+            changes.RemoveAll(static one => one.Old is null);
+            WriteRevision([.. changes.Select(static one => new KvCommand.Put(one.Key, one.Old))], store);
+            KvSavepoint.Advance(store, Savepoint.MarkOf(store), Meta.Current);
+        }
+        else
+        {
+            Savepoint.Delete(store);
+            _writer.Start(store, Meta.Current);
+            _writer.DeleteMany(from: [0], rangeEnd: [0], long.MaxValue, out _);
+            if (_writer.HasChanged) { Advance(store); }
+            _writer.End();
+        }
+
         foreach (LeaseRecord lease in LeaseStore.ReadAll(store)) { LeaseBook.Forget(lease, store); }
         long oldest = Meta.Current - KeptRevisions;
         if (oldest > Math.Max(0, Meta.Compacted)) { SetMeta(Meta with { Compacted = oldest }); }

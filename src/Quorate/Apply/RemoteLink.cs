@@ -42,6 +42,9 @@ internal sealed class RemoteLink(
     public override Task<TResponse> InvokeAsync<TRequest, TResponse>(Rpc<TRequest, TResponse> rpc, TRequest request) =>
         own.CallAsync(rpc, request, timeout, Stop);
 
+    /// <summary>Opens a connection that the caller owns.</summary>
+    public Stream Open() => Connect();
+
     public override void Dispose()
     {
         base.Dispose();

@@ -12,7 +12,9 @@ internal sealed class TransactionBench
     private const int MaxClients = 1000;
 
     private readonly Option<string> _format = Common.Format();
-    private readonly Option<string> _endpoints = Option("--endpoints", "127.0.0.1:2379", "Client URLs, without TLS.");
+    private readonly Option<string> _endpoints =
+        Option("--endpoints", EndpointsOption.FromVariable ?? "127.0.0.1:2379", "Client URLs, without TLS.");
+
     private readonly Option<string> _etcd = Option("--etcd", "default", "The etcd keyspaces, separated by commas.");
     private readonly Option<string> _redis = Option("--redis", "", "The Redis keyspaces, separated by commas.");
     private readonly Option<int> _clients = Option("--clients", 16, "Number of concurrent requests.");

@@ -53,8 +53,11 @@ internal sealed class EndpointsOption : Option<string>
         Description = "Comma-separated server addresses: URL, HOST:PORT, HOST or PORT. Default: QUORATE_ENDPOINTS, or "
             + "http://127.0.0.1:2379.";
         HelpName = "addresses";
-        DefaultValueFactory = _ => Variable("--endpoints") ?? "http://127.0.0.1:2379";
+        DefaultValueFactory = _ => FromVariable ?? "http://127.0.0.1:2379";
     }
+
+    /// <summary>The value of QUORATE_ENDPOINTS, or null.</summary>
+    public static string? FromVariable => Variable("--endpoints");
 
     /// <summary>The other options.</summary>
     public IEnumerable<Option> Companions => ((Option?[])[_keyspace, _user, _cacert, _cert, _key, _skipVerify]).OfType<Option>();

@@ -11,6 +11,7 @@ using Quorate.Lab.Load;
 using Quorate.Lab.Processes;
 using Quorate.Lab.Transfers;
 using Quorate.Node.Logging;
+using Quorate.Settings;
 
 namespace Quorate.Dev;
 
@@ -53,6 +54,13 @@ internal static class DevCommand
             Description = "Host name or IP address at which clients reach this machine. Kafka clients receive it, and "
                 + "the console's link has it. Default: the address of --listen, or 127.0.0.1 in place of 0.0.0.0.",
             HelpName = "host",
+        };
+        var hosts = new Option<string?>("--host-whitelist")
+        {
+            Description = "Further host names that HTTP requests may use, separated by commas. Names without a dot, "
+                + "IP addresses, and the names of Docker's host and of LocalStack always work. Default: "
+                + $"{SettingKeys.HostWhitelist.Variable}.",
+            HelpName = "names",
         };
         var direct = new Option<bool>("--direct")
         {
@@ -101,7 +109,7 @@ internal static class DevCommand
             "quorate dev -- pytest", "quorate dev --print json --exit-with-parent",
             "quorate dev --data-dir ./play --no-keys --exit-after 30", "quorate dev --steps run.json --no-keys")
         {
-            nodes, dataDir, portOffset, listen, advertise, direct, trace, steps, noKeys, exitAfter,
+            nodes, dataDir, portOffset, listen, advertise, hosts, direct, trace, steps, noKeys, exitAfter,
         };
         verb.Add(withInput);
         var seed = new SeedOption();
@@ -146,16 +154,24 @@ internal static class DevCommand
             }
 
             var addresses = DevAddresses.Read(parsed.GetValue(listen), parsed.GetValue(advertise));
-            addresses.Seed = seed.Read(parsed);
+            addresses.Allow(
+                parsed.GetValue(hosts) ?? Environment.GetEnvironmentVariable(SettingKeys.HostWhitelist.Variable));
+            (addresses.Seed, string? region) = seed.Read(parsed);
             TimeSpan? after = parsed.GetValue(exitAfter) is { } s ? TimeSpan.FromSeconds(s) : null;
             if (isForTests)
             {
                 string? kept = parsed.GetValue(dataDir) is { } given ? CreateDirectory(given) : null;
-                var cluster = new SuiteCluster(count, parsed.GetValue(portOffset), kept, addresses);
+                var cluster = new SuiteCluster(count, parsed.GetValue(portOffset), kept, addresses) { SeededRegion = region };
                 using var process = new SuiteProcess();
                 if (parsed.GetValue(withParent)) { ParentProcess.Watch(process.Stop); }
                 if (parsed.GetValue(withInput)) { StopSignals.WatchInput(process.Stop); }
                 if (addresses.Warning is { } warning) { parsed.InvocationConfiguration.Error.WriteLine(warning); }
+                if (region is not null && SuiteVariables.OwnRegion is { } own && own != region)
+                {
+                    parsed.InvocationConfiguration.Error.WriteLine(
+                        $"warning: the seed declares the region {region}, but your environment selects {own}.");
+                }
+
                 return await cluster.RunAsync(process, variables => ServeSuiteAsync(
                     process, suite, variables, parsed.GetValue(print), after, parsed.InvocationConfiguration.Output));
             }

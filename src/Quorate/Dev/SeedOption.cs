@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Quorate.Cli;
+using Quorate.Doors.Seeding;
 using Quorate.Seeding;
 
 namespace Quorate.Dev;
@@ -10,10 +11,16 @@ internal sealed class SeedOption : Option<string?>
     public SeedOption()
         : base("--seed") => (Description, HelpName) = ("Apply this seed file before the cluster is ready.", "path");
 
-    /// <summary>Returns the path, or null. It reports the errors of the file before any member starts.</summary>
-    public string? Read(ParseResult parsed) =>
-        parsed.GetValue(this) is not { } path ? null
-        : SeedFile.ProblemsOf(path) is [_, ..] problems
-            ? throw new CliException(ExitCode.Usage, string.Join('\n', problems))
-        : path;
+    /// <summary>Returns the file's path and region. It reports the file's errors before any member starts.</summary>
+    public (string? Path, string? Region) Read(ParseResult parsed)
+    {
+        try
+        {
+            return parsed.GetValue(this) is { } path ? (path, new SeedFile(path).DeclaredRegion) : default;
+        }
+        catch (SeedException e)
+        {
+            throw new CliException(ExitCode.Usage, e.Message, e);
+        }
+    }
 }

@@ -17,6 +17,9 @@ namespace Quorate.Dev;
 /// <param name="Addresses">Where clients connect.</param>
 internal sealed record SuiteCluster(int Members, int? PortOffset, string? DataDir, DevAddresses Addresses)
 {
+    /// <summary>The AWS region that the seed declares. Default: null.</summary>
+    public string? SeededRegion { get; init; }
+
     /// <summary>Starts the members, and stops them when their use has ended.</summary>
     /// <param name="suite">Ends the start early, and is stopped if a member ends.</param>
     /// <param name="use">Runs once all members are ready, and returns the exit code.</param>
@@ -42,7 +45,8 @@ internal sealed record SuiteCluster(int Members, int? PortOffset, string? DataDi
             _ = ended.ContinueWith(_ => suite.Stop(), TaskScheduler.Default);
             await Task.WhenAny(Task.WhenAll(members.Select(static one => one.Ready)), suite.Stopped);
             turn?.Dispose();
-            int code = await (suite.Stopped.IsCompleted ? suite.Stopped : use(new SuiteVariables(ports, Addresses)));
+            var variables = new SuiteVariables(ports, Addresses, SeededRegion);
+            int code = await (suite.Stopped.IsCompleted ? suite.Stopped : use(variables));
             return ended.IsCompleted
                 ? throw new CliException(ExitCode.Failed, "a member has stopped; the line above has the reason.")
                 : code;
@@ -67,6 +71,7 @@ internal sealed record SuiteCluster(int Members, int? PortOffset, string? DataDi
                 UsesThrowawayKey = true,
             },
             IsGuest = !isFirst,
+            SeedRegion = SuiteVariables.OwnRegion,
             OpenBackupStore = S3BackupStore.Open,
             Ready = ready.SetResult,
         };

@@ -2,7 +2,9 @@ using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Doors;
 using Quorate.Doors.Kinds;
+using Quorate.Kafka.Verbs;
 using Quorate.Lab.Processes;
+using Quorate.Seeding;
 
 namespace Quorate.Dev;
 
@@ -12,7 +14,7 @@ internal sealed class SuiteVariables
     private readonly SortedDictionary<string, string> _values = new(StringComparer.Ordinal);
 
     /// <summary>Describes a cluster. Clients that take only one address get that of the first member.</summary>
-    public SuiteVariables(NodePorts[] members, DevAddresses addresses)
+    public SuiteVariables(NodePorts[] members, DevAddresses addresses, string? seededRegion)
     {
         NodePorts first = members[0];
         Set(string.Join(',', members.Select(one => UrlOf(one.Client))), "QUORATE_ENDPOINTS", "ETCDCTL_ENDPOINTS");
@@ -21,10 +23,11 @@ internal sealed class SuiteVariables
             if (kind.VariableOf(addresses.Advertised(port)) is var (name, value)) { Set(value, name); }
         }
 
+        Set($"kafka://{_values["KAFKA_BOOTSTRAP_SERVERS"]}", StreamOptions.Variable);
         Set(UrlOf(first.Registry), "SCHEMA_REGISTRY_URL");
         Set(UrlOf(first.Aws), "AWS_ENDPOINT_URL");
         Set("test", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY");
-        Set("us-east-1", "AWS_REGION", "AWS_DEFAULT_REGION");
+        Set(OwnRegion ?? seededRegion ?? SeedFile.DefaultRegion, "AWS_REGION", "AWS_DEFAULT_REGION");
         Set(Platform.IsWindows ? "NUL" : "/dev/null", "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE");
         Set("true", "AWS_EC2_METADATA_DISABLED");
 
@@ -35,13 +38,13 @@ internal sealed class SuiteVariables
             Set($"{direct},{new Uri(UrlOf(first.Aws)).IdnHost}".TrimStart(','), "no_proxy", "NO_PROXY");
         }
 
-        static string? Own(params string[] names) => names.Select(Environment.GetEnvironmentVariable)
-            .FirstOrDefault(static value => !string.IsNullOrEmpty(value));
-
         string UrlOf(int port) => $"http://{addresses.Advertised(port)}";
 
         void Set(string value, params string[] names) => Array.ForEach(names, name => _values[name] = value);
     }
+
+    /// <summary>The AWS region that the user's environment names, or null.</summary>
+    public static string? OwnRegion => Own("AWS_REGION", "AWS_DEFAULT_REGION");
 
     /// <summary>Changes the environment of a process.</summary>
     public void ApplyTo(IDictionary<string, string?> environment)
@@ -65,9 +68,13 @@ internal sealed class SuiteVariables
         static string Quoted(string value) => $"'{value.Replace("'", @"'\''", StringComparison.Ordinal)}'";
     }
 
+    private static string? Own(params string[] names) => names.Select(Environment.GetEnvironmentVariable)
+        .FirstOrDefault(static value => !string.IsNullOrEmpty(value));
+
     // An application's own variables, such as AWS_BUCKET, stay.
     private static bool LeadsElsewhere(string name) =>
         name.ToUpperInvariant().Split('_') is ["AWS" or "AMAZON" or "QUORATE" or "ETCDCTL", .. var words]
         && words.Any(static word => word is "KEY" or "SECRET" or "TOKEN" or "CREDENTIAL" or "CREDENTIALS" or "PROFILE"
-            or "ROLE" or "ENDPOINT" or "USER" or "PASSWORD" or "KEYSPACE" or "CACERT" or "CERT");
+            or "ROLE" or "ENDPOINT" or "ENDPOINTS" or "USER" or "PASSWORD" or "KEYSPACE" or "CACERT" or "CERT"
+            or "INSECURE" or "DISCOVERY");
 }

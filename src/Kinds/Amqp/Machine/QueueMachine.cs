@@ -109,7 +109,8 @@ public sealed class QueueMachine : KindMachine, IStateMachine
     protected override byte[][] DefinitionRows() => QueueReset.Definitions();
 
     /// <inheritdoc/>
-    protected override void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
+    protected override void ResetOwn(
+        ResetCommand reset, in CommittedCommand command, IStoreWriter store, ByteWriter fences)
     {
         Begin(command, store, mayPublish: false);
         QueueReset.DeleteMessages(_state);

@@ -13,7 +13,7 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
     private SlotRange _slots;
 
     /// <summary>Creates the machine of one replica.</summary>
-    public TableMachine() => _state = new(TransactionBook);
+    public TableMachine() => _state = new(TransactionBook, Savepoint);
 
     /// <inheritdoc/>
     public bool IsFilled => _state.Sites.Head.IsFilled;
@@ -83,10 +83,22 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
     protected override byte[][] DefinitionRows() => TableReset.Definitions();
 
     /// <inheritdoc/>
-    protected override void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
+    protected override void ResetOwn(
+        ResetCommand reset, in CommittedCommand command, IStoreWriter store, ByteWriter fences)
     {
         _state.Begin(store, command);
         TableReset.Apply(_state);
+    }
+
+    /// <inheritdoc/>
+    protected override bool IsDataRow(ReadOnlySpan<byte> row) =>
+        TableRows.KindOf(row) is RowKind.Item or RowKind.Index or RowKind.Expiry or RowKind.Outcome;
+
+    /// <inheritdoc/>
+    protected override long? PrepareSavepoint(in CommittedCommand command, IStoreWriter store, ByteWriter note)
+    {
+        _state.Begin(store, command);
+        return TableReset.Describe(_state, note);
     }
 
     /// <inheritdoc/>

@@ -5,6 +5,7 @@ using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Sites;
 using Quorate.DynamoDb.Machine.Streams;
 using Quorate.DynamoDb.Machine.Tables;
+using Quorate.StateMachines.Common;
 using Quorate.StateMachines.Transactions;
 
 namespace Quorate.DynamoDb.Machine;
@@ -17,8 +18,9 @@ internal sealed class TableState
 
     private TableHead _storedHead;
 
-    public TableState(TransactionBook transactions)
+    public TableState(TransactionBook transactions, Savepoint savepoint)
     {
+        Savepoint = savepoint;
         Transactions = transactions;
         Catalogue = new(this);
         Items = new(this);
@@ -31,6 +33,8 @@ internal sealed class TableState
     }
 
     public TransactionBook Transactions { get; }
+
+    public Savepoint Savepoint { get; }
 
     public Catalogue Catalogue { get; }
 
@@ -93,7 +97,7 @@ internal sealed class TableState
     }
 
     public void Begin(IStoreWriter store, long clock, HybridTime stamp) =>
-        (Marks.Inner, Clock, Stamp, WrittenBytes) = (store, clock, stamp, 0);
+        (Marks.Inner, Clock, Stamp, WrittenBytes) = (Savepoint.Over(store), clock, stamp, 0);
 
     public void Begin(IStoreWriter store, in CommittedCommand command)
     {

@@ -133,6 +133,7 @@ internal sealed class KafkaConnection
             if (keyspace.Scheduler.HasThreads) { await default(PoolThread); }
             session.Throttle.End();
             Cancel(gone); // What was begun for the client and waits for others ends too.
+            keyspace.Connected()?.Forget(session);
         }
 
         return null;

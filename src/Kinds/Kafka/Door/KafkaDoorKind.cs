@@ -68,7 +68,11 @@ internal sealed class KafkaDoorKind : DoorKind
         return door;
     }
 
-    public override void ReadSeed(SeedNode sections, KeyspaceSeed seed) => TopicSeed.Read(sections[Name]!, seed);
+    public override void ReadSeed(SeedNode sections, KeyspaceSeed seed)
+    {
+        TopicSeed.Read(sections[Name]!, seed);
+        new SchemaSeed(seed).Read(sections[Name]!);
+    }
 
     public override string Example(int port) => $"echo hello | kcat -P -b 127.0.0.1:{port} -t greetings";
 

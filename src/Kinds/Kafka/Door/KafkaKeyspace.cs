@@ -51,6 +51,9 @@ internal sealed class KafkaKeyspace(
     /// <summary>Keeps the sessions of group members out of the log. Default: null, every heartbeat is logged.</summary>
     public QuietGroups? Quiet { get; init; }
 
+    /// <summary>Returns what tracks its consumers for resets. Default: null, the member allows no resets.</summary>
+    public Func<ConnectedConsumers?> Connected { get; init; } = static () => null;
+
     /// <summary>The keyspace with its shards; null if it has only one, or does not exist.</summary>
     public Keyspace? Sharded => Lookup(out _) is { IsSharded: true } keyspace ? keyspace : null;
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
 using Quorate.Doors.Common;
+using Quorate.Doors.Dashboard;
 using Quorate.Doors.Host;
 using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Figures;
@@ -47,13 +48,15 @@ public sealed record KafkaServerOptions : ConnectionDoorOptions
 /// member can serve: clients connect again.
 /// </summary>
 /// <param name="options">The options.</param>
-internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<KafkaKeyspace>(options), IShardDoor
+internal sealed class KafkaServer(KafkaServerOptions options)
+    : ConnectionDoor<KafkaKeyspace>(options), IShardDoor, IResetDoor
 {
     private static readonly TimeSpan AdvertiseInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
 
     private readonly KafkaServerOptions _options = options;
     private readonly QuietGroups _quiet = new(options.Node, DoorScheduler.Of(options.Node));
+    private volatile ConnectedConsumers? _connected;
 
     /// <inheritdoc/>
     public override string Name => "kafka";
@@ -66,11 +69,18 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
         StreamMetrics.Write(page, Keyspaces.Where(served => keyspace is null || served.Name == keyspace));
 
     /// <inheritdoc/>
-    public override Task<ReadOnlyMemory<byte>?> ServeAsync(
-        ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known) => RegistryConnection.Serves(port)
-        ? RegistryConnection.ServeAsync(connection, KeyspaceOf(port.Keyspace!), _options.AllowedHosts, known, Stops)
-        : KafkaConnection.ServeAsync(
-            connection, KeyspaceOf(port.Keyspace!), port.NameAmong(Ports), _options.MostRequestBytes, known, Stops);
+    public override async Task<ReadOnlyMemory<byte>?> ServeAsync(
+        ConnectionContext connection, DoorPort port, ReadOnlyMemory<byte> known)
+    {
+        KafkaKeyspace keyspace = KeyspaceOf(port.Keyspace!);
+        bool isHttp = RegistryConnection.Serves(port) || (port.Scheme == HttpDoorClient.Scheme && known.IsEmpty
+            && await RegistryConnection.BeginsAsync(connection, Stops).ConfigureAwait(false));
+        return await (isHttp
+            ? RegistryConnection.ServeAsync(connection, keyspace, _options.AllowedHosts, known, Stops)
+            : KafkaConnection.ServeAsync(
+                connection, keyspace, port.NameAmong(Ports), _options.MostRequestBytes, known, Stops))
+            .ConfigureAwait(false);
+    }
 
     /// <inheritdoc/>
     public async ValueTask<ShardAnswer> AnswerAsync(
@@ -82,10 +92,17 @@ internal sealed class KafkaServer(KafkaServerOptions options) : ConnectionDoor<K
     }
 
     /// <inheritdoc/>
+    public void TrackClients() => _connected = new(DoorScheduler.Of(_options.Node));
+
+    /// <inheritdoc/>
+    public IEnumerable<(string Keyspace, string Client)> Clients() => _connected?.All() ?? [];
+
+    /// <inheritdoc/>
     protected override KafkaKeyspace Open(string name) =>
         new(_options.Node, name, _options.Log, catalog: _options.Catalog, changes: _options.Changes)
         {
             Quiet = _quiet,
+            Connected = () => _connected,
             SlowRequests = _options.Slow,
             Audit = _options.Audit,
             Memory = _options.Memory,

@@ -99,10 +99,11 @@ public sealed class KafkaMachine : KindMachine, IStateMachine, ISplitMachine
     protected override byte[][] DefinitionRows() => StreamReset.Definitions();
 
     /// <inheritdoc/>
-    protected override void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
+    protected override void ResetOwn(
+        ResetCommand reset, in CommittedCommand command, IStoreWriter store, ByteWriter fences)
     {
         Begin(command, store);
-        StreamReset.Apply(_state);
+        StreamReset.Apply(_state, reset.Clients?.ToHashSet());
     }
 
     /// <inheritdoc/>

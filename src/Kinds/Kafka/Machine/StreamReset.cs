@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Quorate.Core;
 using Quorate.Kafka.Machine.Access;
 using Quorate.Kafka.Machine.Groups;
@@ -18,6 +19,15 @@ namespace Quorate.Kafka.Machine;
 /// </summary>
 public static class StreamReset
 {
+    /// <summary>Says, among a reset's clients, that a member of a group has a connection.</summary>
+    public static string Member(string id) => $"m{id}";
+
+    /// <summary>Says that a connection has fetched a topic, and may hold offsets of it.</summary>
+    public static string Fetched(string topic) => $"f{topic}";
+
+    /// <summary>Says that a consumer without a connection has just polled a topic.</summary>
+    public static string Polled(string topic) => $"p{topic}";
+
     /// <summary>True if the last reset has moved a partition's start to this offset.</summary>
     public static bool HasCutAt(IStoreReader store, uint partition, long start) =>
         store.TryGet(CutRow(partition, start), out _);
@@ -29,7 +39,23 @@ public static class StreamReset
     internal static byte[][] Definitions() =>
         [[.. StreamRows.Topics], [.. StreamRows.Acls], [.. StreamRows.BrokerSettings], StreamRows.GroupSettings("")];
 
-    internal static void Apply(StreamState state)
+    /// <summary>Lets a new topic continue the offsets of one that a reset has deleted under its consumers.</summary>
+    internal static void Continue(StreamState state, Topic topic)
+    {
+        if (!state.IsUnsharded || !state.Store.TryGet(EndsRow(topic.Name), out ReadOnlySpan<byte> value)) { return; }
+        var ends = new ByteReader(value.ToArray());
+        for (int place = 0; place < topic.Partitions.Length && ends.Remaining > 0; place++)
+        {
+            Partition partition = state.Partitions.Of(state.Store, topic.Partitions[place]);
+            partition.Extent = partition.Extent with { Next = ends.VarInt() };
+            Empty(state, topic, partition);
+        }
+
+        state.Store.Delete(EndsRow(topic.Name));
+    }
+
+    /// <summary>Resets the shard. Without a list of clients, all members of groups count as connected.</summary>
+    internal static void Apply(StreamState state, HashSet<string>? clients)
     {
         IStoreWriter store = state.Store;
         state.Access.BeNode();
@@ -48,14 +74,20 @@ public static class StreamReset
 
         state.Groups.Write(store);
         List<Group> groups = GroupQueries.All(store).ConvertAll(one => state.Groups.Find(store, one.Name)!);
+        if (clients is not null) { ForgetDeparted(state, groups, clients); }
         foreach (Group idle in groups.Where(static one => one.All.Count == 0)) { state.Groups.Remove(store, idle); }
         groups.RemoveAll(static one => one.All.Count == 0);
         HashSet<string> subscribed = [.. groups.SelectMany(static one => one.Members).SelectMany(TopicsOf)];
         HashSet<uint> kept = [];
         foreach ((string name, Topic found) in StreamQueries.AllTopics(store))
         {
+            // The first of several shards does not know the offsets of a topic, so it cannot pass them on.
+            bool isFetched = clients?.Contains(Fetched(name)) == true;
+            bool isUsed = subscribed.Contains(name) || clients?.Contains(Polled(name)) == true
+                || (isFetched && !state.IsUnsharded);
+
             // The other shards follow the first through its topic log.
-            Topic? topic = state.IsPartitionShard ? found : Redefine(state, found, subscribed.Contains(name));
+            Topic? topic = state.IsPartitionShard ? found : Redefine(state, found, isUsed, isFetched);
             foreach (uint number in topic?.Partitions.Where(state.Holds) ?? [])
             {
                 Empty(state, topic!, state.Partitions.Of(store, number));
@@ -71,18 +103,48 @@ public static class StreamReset
     private static byte[] CutRow(uint partition, long start) =>
         Baseline.Temporary(StreamRows.Batch(PartitionSlots.Slotted(partition), start));
 
+    private static byte[] EndsRow(string topic) => Baseline.Row('o', Encoding.ASCII.GetBytes(topic));
+
+    private static void KeepEnds(StreamState state, Topic topic)
+    {
+        var ends = new ByteWriter();
+        foreach (uint number in topic.Partitions) { ends.VarInt(state.Partitions.Of(state.Store, number).Extent.Next); }
+        state.Store.Put(EndsRow(topic.Name), ends.Written);
+    }
+
+    private static void ForgetDeparted(StreamState state, List<Group> groups, HashSet<string> clients)
+    {
+        foreach (Group group in groups)
+        {
+            // One removal can end a rebalance, and thereby remove others.
+            while (group.All.FirstOrDefault(one => !clients.Contains(Member(one.Facts.Id))) is { } dead)
+            {
+                Rebalance.Remove(state, group, dead);
+            }
+        }
+
+        state.Groups.Write(state.Store);
+        byte[] prefix = EndsRow("");
+        foreach ((byte[] key, _) in Baseline.Read(state.Store, prefix))
+        {
+            string topic = Encoding.ASCII.GetString(key.AsSpan(prefix.Length));
+            if (!clients.Contains(Fetched(topic))) { state.Store.Delete(key); }
+        }
+    }
+
     // A group that is forming has not chosen a protocol yet.
     private static IEnumerable<string> TopicsOf(GroupMember member) =>
         member.Facts.Protocols.SelectMany(one => Subscription.Read(member.Facts.MetadataFor(one.Name).Span) ?? [])
             .Concat(member.Subscription.Topics);
 
-    private static Topic? Redefine(StreamState state, Topic topic, bool isSubscribed)
+    private static Topic? Redefine(StreamState state, Topic topic, bool isUsed, bool isFetched)
     {
         Topic? seeded = Baseline.Find(state.Store, StreamRows.Topic(topic.Name)) is { } row
             ? Topic.Read(topic.Name, row)
             : null;
-        if (seeded is null ? !isSubscribed : seeded.Partitions.Length != topic.Partitions.Length)
+        if (seeded is null ? !isUsed : seeded.Partitions.Length != topic.Partitions.Length)
         {
+            if (isFetched && state.IsUnsharded) { KeepEnds(state, topic); }
             DeleteTopic.Remove(state, topic);
             return null;
         }

@@ -34,6 +34,9 @@ internal sealed class StreamClient(
     /// <summary>The options that an error recommends if a server seems to require authentication.</summary>
     public string LoginOptions { get; init; } = "--user or --cert";
 
+    /// <summary>Opens a connection through the client port. Default: null, it connects to Kafka ports.</summary>
+    public Func<Stream>? Tunnel { get; init; }
+
     /// <summary>True if the server that answered last serves that.</summary>
     public bool Serves(short key, short version) => _link?.Serves(key, version) == true;
 
@@ -58,7 +61,9 @@ internal sealed class StreamClient(
             {
                 if (_link is null)
                 {
-                    _link = await StreamLink.ConnectAsync(server, tls, user, time.Token);
+                    _link = await (Tunnel is null
+                        ? StreamLink.ConnectAsync(server, tls, user, time.Token)
+                        : StreamLink.OverAsync(Tunnel(), server, time.Token));
                     await _cluster.CheckAsync(server, _link, time.Token);
                 }
 

@@ -60,6 +60,22 @@ internal sealed class StreamLink : IDisposable
         }
     }
 
+    /// <summary>Takes over a connection on which the user is already logged in.</summary>
+    public static async Task<StreamLink> OverAsync(Stream connection, ServerUrl server, CancellationToken stop)
+    {
+        var link = new StreamLink { _stream = connection };
+        try
+        {
+            await link.LearnVersionsAsync(server, stop);
+            return link;
+        }
+        catch
+        {
+            link.Dispose();
+            throw;
+        }
+    }
+
     /// <summary>True if the server serves that.</summary>
     public bool Serves(short key, short version) => _served.TryGetValue(key, out (short Least, short Most) range) && version >= range.Least && version <= range.Most;
 

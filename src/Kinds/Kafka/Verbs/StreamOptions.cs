@@ -22,8 +22,12 @@ internal sealed record StreamRun(ParseResult Parsed, StreamClient Client, bool I
 /// <summary>The options that all <c>stream</c> commands share: endpoints, user, TLS, timeout and format.</summary>
 internal static class StreamOptions
 {
-    private const string Variable = "QUORATE_KAFKA_ENDPOINTS";
+    /// <summary>The variable that names Kafka ports.</summary>
+    public const string Variable = "QUORATE_KAFKA_ENDPOINTS";
+
     private const string Default = "kafka://127.0.0.1:9092";
+
+    private static string? KafkaPorts => Environment.GetEnvironmentVariable(Variable) is [_, ..] urls ? urls : null;
 
     /// <summary>Adds the shared options and the action to a command.</summary>
     public static Verb Runs(this Verb verb, Func<StreamRun, Task> action)
@@ -31,9 +35,9 @@ internal static class StreamOptions
         var endpoints = new EndpointsOption(hasKeyspace: false)
         {
             Description = "Comma-separated addresses of Kafka listeners: URL, HOST:PORT, HOST or PORT. "
-                + $"Use kafkas:// for TLS. Default: {Variable}, or {Default}.",
-            DefaultValueFactory = static _ =>
-                Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } urls ? urls : Default,
+                + "Use kafkas:// for TLS, or http:// and https:// for the client port. "
+                + $"Default: {Variable}, QUORATE_ENDPOINTS, or {Default}.",
+            DefaultValueFactory = static _ => KafkaPorts ?? EndpointsOption.FromVariable ?? Default,
         };
         endpoints.Aliases.Add("--endpoint");
         (Option<double> timeout, Option<string> format) = (Common.Timeout(), Common.Format());
@@ -42,9 +46,22 @@ internal static class StreamOptions
         verb.Add(format);
         verb.SetAction(async (parsed, stop) =>
         {
-            using var client = new StreamClient(
-                Servers(parsed, endpoints), endpoints.Tls(parsed) ?? new(), endpoints.User(parsed),
-                Common.TimeoutOf(parsed, timeout));
+            (string text, TimeSpan time) = (parsed.GetValue(endpoints)!, Common.TimeoutOf(parsed, timeout));
+            bool isInherited = parsed.GetResult(endpoints) is not { Implicit: false } && KafkaPorts is null
+                && EndpointsOption.FromVariable is not null;
+            using ClientPortRoute? route = isInherited || text.Split("://") is ["http" or "https", _, ..]
+                ? new(Common.EndpointUris(parsed, endpoints), endpoints.Access(parsed), time)
+                : null;
+            ServerUrl? local = isInherited ? Servers(parsed, endpoints, Default)[0] : null;
+            Func<Stream>? tunnel = route is null ? null : await route.OpenAsync(local, stop);
+            ImmutableArray<ServerUrl> servers =
+                tunnel is not null ? Servers(parsed, endpoints, text, AddressForm.Client)[..1]
+                : local is not null ? [local]
+                : Servers(parsed, endpoints, text);
+            using var client = new StreamClient(servers, endpoints.Tls(parsed) ?? new(), endpoints.User(parsed), time)
+            {
+                Tunnel = tunnel,
+            };
             try
             {
                 await action(new StreamRun(parsed, client, Common.IsJson(parsed, format), stop));
@@ -58,12 +75,12 @@ internal static class StreamOptions
         return verb;
     }
 
-    private static ImmutableArray<ServerUrl> Servers(ParseResult parsed, EndpointsOption endpoints)
+    private static ImmutableArray<ServerUrl> Servers(
+        ParseResult parsed, EndpointsOption endpoints, string text, AddressForm? form = null)
     {
         string name = parsed.GetResult(endpoints)?.IdentifierToken?.Value ?? Variable;
-        var form = new AddressForm(KafkaDoorKind.Scheme) { PrefersTls = endpoints.HasTls(parsed) };
-        return AddressText.TryParseList(
-            name, parsed.GetValue(endpoints)!, form, out ImmutableArray<ServerUrl> urls, out string? problem)
+        form = (form ?? new(KafkaDoorKind.Scheme)) with { PrefersTls = endpoints.HasTls(parsed) };
+        return AddressText.TryParseList(name, text, form, out ImmutableArray<ServerUrl> urls, out string? problem)
             ? urls
             : throw new CliException(ExitCode.Usage, problem);
     }

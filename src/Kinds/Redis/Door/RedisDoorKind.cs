@@ -60,7 +60,11 @@ internal sealed class RedisDoorKind : DoorKind
     public override string HowToRequireLogin(string keyspace) =>
         "'CONFIG SET requirepass PASSWORD' at its Redis port, and give every 'nopass' user a password";
 
-    public override void ReadSeed(SeedNode sections, KeyspaceSeed seed) => KeySeed.Read(sections[Name]!, seed);
+    public override void ReadSeed(SeedNode sections, KeyspaceSeed seed)
+    {
+        KeySeed.Read(sections[Name]!, seed);
+        ServerSeed.Read(sections[Name]!, seed);
+    }
 
     public override string Example(int port) => $"redis-cli -p {port} set greeting hello";
 

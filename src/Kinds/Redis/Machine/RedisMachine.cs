@@ -128,15 +128,23 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
     protected override byte[][] DefinitionRows() => RedisReset.Definitions();
 
     /// <inheritdoc/>
-    protected override void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
+    protected override void ResetOwn(
+        ResetCommand reset, in CommittedCommand command, IStoreWriter store, ByteWriter fences)
     {
         if (_head is null) { return; }
         Dataset data = BeginWithoutSteps(command, store);
-        RedisReset.Apply(data, store);
+        RedisReset.Apply(data, Savepoint, store);
         listener?.UsersChanged(data.Head.UsersVersion, name => AccessBook.Find(store, data.Head, name));
         data.WriteJournal(store);
         _due = data.NextDeadline;
     }
+
+    /// <inheritdoc/>
+    protected override bool IsDataRow(ReadOnlySpan<byte> row) => row.StartsWith(StoreRows.Lower);
+
+    /// <inheritdoc/>
+    protected override long? PrepareSavepoint(in CommittedCommand command, IStoreWriter store, ByteWriter note) =>
+        RedisReset.Describe(BeginWithoutSteps(command, store), note);
 
     /// <inheritdoc/>
     protected override void ApplyOwn(in CommittedCommand command, IStoreWriter store, ByteWriter reply)
@@ -667,6 +675,7 @@ public sealed class RedisMachine(KeyCacheMemory memory, IChangeListener? listene
 
     private Dataset DataOf(IStoreWriter store)
     {
+        store = Savepoint.Over(store);
         if (_data is not null && ReferenceEquals(_store, store)) { return _data; }
         bool isHeadChanged = _data is { IsHeadChanged: true };
         _store = store;

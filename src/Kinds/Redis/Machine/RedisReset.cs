@@ -4,19 +4,33 @@ using Quorate.StateMachines.Common;
 namespace Quorate.Redis.Machine;
 
 /// <summary>
-/// Resets a shard. Clients see a FLUSHALL. Scripts stay, because they are named by their content and clients remember
-/// that they have loaded them.
+/// Resets a shard. Clients see a FLUSHALL, also if it rolls back to a savepoint. Scripts stay, because they are named
+/// by their content and clients remember that they have loaded them.
 /// </summary>
 internal static class RedisReset
 {
     public static byte[][] Definitions() => [[.. AccessBook.Rows], Settings.Row(""), MemoryLimit.Row];
 
-    public static void Apply(Dataset data, IStoreWriter store)
+    /// <summary>Writes the note of a savepoint, and returns the number of keys.</summary>
+    public static long Describe(Dataset data, ByteWriter note)
     {
-        // The last flush finds all other databases empty, and deletes every row of the slots.
-        data.Head.HasOutcomes = false;
-        int[] used = [.. Enumerable.Range(0, StateHead.Databases).Where(database => data.Head[database].Keys > 0)];
-        foreach (int database in used.DefaultIfEmpty()) { data.Flush(database); }
+        note.Bytes(data.Head.Encode());
+        note.VarInt(data.Clock);
+        note.VarInt(data.Limit?.Used ?? -1);
+        return Enumerable.Range(0, StateHead.Databases).Sum(database => data.Head[database].Keys);
+    }
+
+    public static void Apply(Dataset data, Savepoint savepoint, IStoreWriter store)
+    {
+        if (!TryRollBack(data, store))
+        {
+            // The last flush finds all other databases empty, and deletes every row of the slots.
+            savepoint.Release(store);
+            data.Head.HasOutcomes = false;
+            int[] used = [.. Enumerable.Range(0, StateHead.Databases).Where(database => data.Head[database].Keys > 0)];
+            foreach (int database in used.DefaultIfEmpty()) { data.Flush(database); }
+        }
+
         if (data.Listener is { IsListening: true } listener) { listener.Flushed(IChangeListener.AllDatabases); }
         if (FunctionBook.Rows(store).Any()) { FunctionBook.Clear(data); }
         if (Baseline.Restore(store, AccessBook.Rows)) { data.Head.UsersVersion++; }
@@ -36,5 +50,36 @@ internal static class RedisReset
 
         data.Memory.ForgetLimit();
         data.Listener?.Configured();
+    }
+
+    private static bool TryRollBack(Dataset data, IStoreWriter store)
+    {
+        // The readers of a change topic must see each key that returns.
+        if (Savepoint.NoteOf(store) is not { } note || data.Journal is not null) { return false; }
+        var from = new ByteReader(note);
+        (StateHead head, StateHead then) = (data.Head, StateHead.Read(from.Bytes()));
+        (long clock, long used) = (from.VarInt(), from.VarInt());
+        if (head.Slots != then.Slots || head.SplitAt > 0 || head.IsConverting || then.IsConverting
+            || then.Origin is null || (data.Limit is null) != (used < 0) || Savepoint.Changes(store) is not { } changes)
+        {
+            return false;
+        }
+
+        foreach ((byte[] key, byte[]? old) in changes) { Savepoint.Undo(store, key, old); }
+        Savepoint.ForgetChanges(store);
+        for (int database = 0; database < StateHead.Databases; database++) { head[database] = then[database]; }
+        head.Emptied.Clear();
+        head.Emptied.AddRange(then.Emptied);
+        head.HasOutcomes = then.HasOutcomes;
+        data.Limit?.Add(used - data.Limit.Used);
+        data.Cache?.Clear();
+        data.Deletions?.DeletedAny(data.Index);
+        (data.UsedSlots, data.IsHeadChanged) = (ulong.MaxValue, true);
+        data.ReadAgenda();
+
+        // Deadlines count from the origin, so moving it gives all keys their whole TTL again.
+        if (data.NextDeadline is not null) { head.Origin = data.UnixTime - clock; }
+        data.SetTime(data.ShardClock, data.UnixTime);
+        return true;
     }
 }

@@ -11,6 +11,8 @@ internal static class Addressing
 
     private static readonly S3Error Misdirected = new("MisdirectedRequest", 421, HostNames.Refusal);
 
+    private static readonly ImmutableArray<string> Loopback = ["localhost", HostNames.LocalStack];
+
     /// <summary>Sets the bucket and the key.</summary>
     public static void Resolve(S3Exchange exchange)
     {
@@ -22,7 +24,7 @@ internal static class Addressing
             throw new S3Exception(Misdirected);
         }
 
-        if (bucketLength > 0 && domain.Equals("localhost", StringComparison.OrdinalIgnoreCase))
+        if (bucketLength > 0 && HostNames.IsAllowed(domain, Loopback))
         {
             bucketLength = LengthBeforeServer(host[..bucketLength]);
         }

@@ -38,7 +38,10 @@ internal static class S3Connection
             BeginResponse(exchange, body);
             if (session.Keyspace.Audit.IsOn) { response.BeforeSuccess = exchange.RecordChangeAsync; }
             Addressing.Resolve(exchange);
-            if (HealthRoutes.Matches(exchange)) { await HealthRoutes.ServeAsync(exchange).ConfigureAwait(false); }
+            if (HealthRoutes.Matches(exchange))
+            {
+                await HealthRoutes.ServeAsync(exchange, session.Port?.IsShared == true).ConfigureAwait(false);
+            }
             else
             {
                 await session.ThrottleAsync().ConfigureAwait(false);

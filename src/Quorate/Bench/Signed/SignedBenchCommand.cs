@@ -23,7 +23,7 @@ internal sealed class SignedBenchCommand(
     private readonly Option<int> _size = Option("--size", usualSize, "Value size, such as 256 or 4KiB.");
     private readonly Option<double> _duration = Option("--duration", 10.0, "How long to measure, such as 10s.");
     private readonly Option<string> _endpoints =
-        Option("--endpoints", $"127.0.0.1:{kind.Schemes[0].UsualPort}", $"{kind.Title} addresses, without TLS.");
+        Option("--endpoints", DefaultEndpoint(kind), $"{kind.Title} addresses, without TLS.");
 
     private readonly Option<string> _container =
         Option($"--{container}", "bench", $"The {container}. It is created if necessary.");
@@ -47,6 +47,13 @@ internal sealed class SignedBenchCommand(
 
     private static Option<T> Option<T>(string name, T usual, string description) =>
         new(name) { DefaultValueFactory = _ => usual, Description = description };
+
+    // Under "quorate dev --", the usual port belongs to another cluster. A load never follows the variable elsewhere.
+    private static string DefaultEndpoint(DoorKind kind) =>
+        Uri.TryCreate(Variable("AWS_ENDPOINT_URL", ""), UriKind.Absolute, out Uri? aws) && aws.Scheme == "http"
+        && $"{EndpointsOption.FromVariable}".Contains($"//{aws.Host}:", StringComparison.Ordinal)
+            ? aws.Authority
+            : $"127.0.0.1:{kind.Schemes[0].UsualPort}";
 
     private static string Variable(string name, string usual) => Environment.GetEnvironmentVariable(name) ?? usual;
 

@@ -3,6 +3,7 @@ using System.Net;
 using Quorate.Cli;
 using Quorate.Doors;
 using Quorate.Doors.Host;
+using Quorate.Doors.Http1;
 using Quorate.Doors.Kinds;
 using Quorate.Settings;
 
@@ -16,8 +17,19 @@ internal sealed class DevAddresses
 {
     private const string Loopback = AddressText.DefaultHost;
 
+    // A web page cannot make any of these names point to its own server. S3 clients put a bucket before them.
+    private static readonly string[] LocalDomains =
+    [
+        "localhost", HostNames.LocalStack, "localstack", "quorate", "host.docker.internal", "gateway.docker.internal",
+        "host.containers.internal", "host.testcontainers.internal", "host.minikube.internal", "host.k3d.internal",
+    ];
+
+    private static readonly string[] LocalPatterns =
+        [HostNames.Local, "*.localhost", $"*.{HostNames.LocalStack}", "*.svc", "*.svc.cluster.local"];
+
     private readonly IPAddress _listen;
     private readonly string _host;
+    private string[] _added = [];
 
     private DevAddresses(IPAddress listen, string host)
     {
@@ -26,8 +38,8 @@ internal sealed class DevAddresses
         Names = [.. new[] { "localhost", Loopback, HostOf(own), host }.Distinct()];
     }
 
-    /// <summary>The host names that HTTP requests may use. Refusing all others prevents DNS rebinding.</summary>
-    public ImmutableArray<string> Names { get; }
+    /// <summary>The host names that the console serves. Refusing all others prevents DNS rebinding.</summary>
+    public ImmutableArray<string> Names { get; private set; }
 
     /// <summary>The seed file of all members, or null.</summary>
     public string? Seed { get; set; }
@@ -62,6 +74,22 @@ internal sealed class DevAddresses
             : throw Refusal("--advertise must be a host name or an IP address that clients can reach, without a port.");
     }
 
+    /// <summary>Adds the names of <c>--host-whitelist</c>.</summary>
+    /// <exception cref="CliException">One of them is invalid.</exception>
+    public void Allow(string? names)
+    {
+        _added = names?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) ?? [];
+        foreach (string name in _added.Where(static one => one is not ("*" or HostNames.Local)))
+        {
+            if (Uri.CheckHostName(name is ['*', '.', .. var domain] ? domain : name) == UriHostNameType.Unknown)
+            {
+                throw Refusal($"--host-whitelist has '{name}'. Write host names without a scheme or a port.");
+            }
+        }
+
+        Names = [.. Names.Union(_added.Where(static name => name[0] is not ('*' or '<')))];
+    }
+
     /// <summary>The address that clients use for a port.</summary>
     public string Advertised(int port) => $"{_host}:{port}";
 
@@ -76,12 +104,15 @@ internal sealed class DevAddresses
     /// <summary>The arguments of <c>start</c> that open a member's ports for clients.</summary>
     public List<string> ArgumentsOf(NodePorts ports)
     {
+        string[] hosts = [.. Names.Select(static name => name.Trim('[', ']')), .. _added, .. LocalDomains];
+        IEnumerable<string> domains = hosts.Where(static name => Uri.CheckHostName(name) == UriHostNameType.Dns);
         List<string> arguments =
         [
             "--listen-client-urls", string.Join(',', Bound.Select(one => $"http://{HostOf(one)}:{ports.Client}")),
             "--advertise-client-urls", $"http://{Advertised(ports.Client)}",
             // With etcd's defaults, pages of other sites could write keys into a server without users.
-            "--host-whitelist", string.Join(',', Names.Select(static name => name.Trim('[', ']'))),
+            "--host-whitelist", string.Join(',', hosts.Union(LocalPatterns)),
+            "--s3-domain", string.Join(',', domains.Distinct()),
             "--cors", "http://localhost:*,http://127.0.0.1:*",
         ];
         if (Seed is not null) { arguments.AddRange(["--seed", Path.GetFullPath(Seed)]); }

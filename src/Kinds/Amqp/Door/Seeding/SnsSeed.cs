@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Door.Sqs;
 using Quorate.Amqp.Machine;
+using Quorate.Doors.Aws;
 using Quorate.Doors.Seeding;
 using Pairs = System.Collections.Generic.List<(string Name, string Value)>;
 
@@ -10,6 +11,8 @@ namespace Quorate.Amqp.Door.Seeding;
 /// <summary>Translates the section <c>sns</c> of a seed file into requests of the API.</summary>
 internal sealed class SnsSeed(QueueSeed seed)
 {
+    private string Region => seed.Keyspace.Source.Region;
+
     public void Read(SeedNode? section)
     {
         seed.Keyspace.Each(section?.List("topics"), Declare);
@@ -29,18 +32,20 @@ internal sealed class SnsSeed(QueueSeed seed)
         new[] { ($"Attributes.entry.{i + 1}.key", one.Name), ($"Attributes.entry.{i + 1}.value", one.Value) });
 
     // Returns null if a request that only reads does not find its topic or subscription.
-    private static async Task<SeedReply?> CallAsync(SeedLink link, string action, params Pairs fields)
+    private async Task<SeedReply?> CallAsync(SeedLink link, string action, params Pairs fields)
     {
         Pairs all = [("Action", action), ("Version", "2010-03-31"), .. fields];
         var form = new FormUrlEncodedContent(all.Select(static one => KeyValuePair.Create(one.Name, one.Value)));
-        SeedReply reply = await link.SendAsync(SeedLink.Request(HttpMethod.Post, "/", form)).ConfigureAwait(false);
+        HttpRequestMessage request = SeedLink.Request(HttpMethod.Post, "/", form);
+        request.Headers.Add(AwsCall.RegionHeader, Region);
+        SeedReply reply = await link.SendAsync(request).ConfigureAwait(false);
         return reply.Status == 404 && action.StartsWith("Get", StringComparison.Ordinal) ? null : reply.Check();
     }
 
     private static string Text(string xml, string name) =>
         WebUtility.HtmlDecode(SeedReply.Elements(xml, name).FirstOrDefault(""));
 
-    private static async Task<SeedState> CompareAsync(SeedLink link, string what, string? arn, Pairs wanted)
+    private async Task<SeedState> CompareAsync(SeedLink link, string what, string? arn, Pairs wanted)
     {
         if (arn is null) { return SeedState.Missing; }
         SeedReply? reply = await CallAsync(link, $"Get{what}Attributes", ($"{what}Arn", arn)).ConfigureAwait(false);
@@ -60,7 +65,7 @@ internal sealed class SnsSeed(QueueSeed seed)
                 : value;
     }
 
-    private static async Task SetAsync(SeedLink link, string what, string? arn, Pairs wanted)
+    private async Task SetAsync(SeedLink link, string what, string? arn, Pairs wanted)
     {
         // Only the scope MessageBody allows a nested filter, so it is set before the filter.
         foreach ((string name, string value) in wanted.Where(static one => one.Name != "FifoTopic")
@@ -71,7 +76,7 @@ internal sealed class SnsSeed(QueueSeed seed)
         }
     }
 
-    private static async Task<string?> FindAsync(SeedLink link, string topicArn, string queue)
+    private async Task<string?> FindAsync(SeedLink link, string topicArn, string queue)
     {
         for (string? token = ""; token is not null;)
         {
@@ -88,7 +93,7 @@ internal sealed class SnsSeed(QueueSeed seed)
 
     private void Declare(SeedNode entry)
     {
-        (string name, string arn) = (entry.Name, SqsSeed.ArnOf("sns", entry.Name));
+        (string name, string arn) = (entry.Name, SqsSeed.ArnOf("sns", entry.Name, Region));
         if (!SnsCalls.IsTopicName(name))
         {
             throw entry.Error("the name of a topic has 1 to 256 letters, digits, hyphens or underscores");
@@ -107,6 +112,22 @@ internal sealed class SnsSeed(QueueSeed seed)
             Update = link => SetAsync(link, "Topic", arn, given),
         };
         seed.Add(step, batch => batch.CreateTopic(name, table.With(SnsTopic.Arn, FieldValue.Of(arn)), []));
+        SeedTags.Add(seed.Keyspace, step, ReadTagsAsync, WriteTagsAsync);
+
+        async Task<IEnumerable<(string, string)>> ReadTagsAsync(SeedLink link)
+        {
+            SeedReply? reply = await CallAsync(link, "ListTagsForResource", ("ResourceArn", arn)).ConfigureAwait(false);
+            return SeedReply.Elements(reply!.Body, "member")
+                .Select(static one => (Text(one, "Key"), Text(one, "Value")));
+        }
+
+        Task WriteTagsAsync(SeedLink link, (string Key, string Value)[] tags) => CallAsync(
+            link, "TagResource",
+            [
+                ("ResourceArn", arn),
+                .. tags.SelectMany(static (one, i) =>
+                    new[] { ($"Tags.member.{i + 1}.Key", one.Key), ($"Tags.member.{i + 1}.Value", one.Value) }),
+            ]);
     }
 
     private void Subscribe(SeedNode entry)
@@ -114,7 +135,8 @@ internal sealed class SnsSeed(QueueSeed seed)
         const string What = "Subscription";
         SeedStep topic = seed.Keyspace.Require("topic", entry["topic"]!, SqsCall.Host);
         SeedStep queue = seed.Keyspace.Require("queue", entry["queue"]!, SqsCall.Host);
-        (string arn, string endpoint) = (SqsSeed.ArnOf("sns", topic.Name), SqsSeed.ArnOf("sqs", queue.Name));
+        string arn = SqsSeed.ArnOf("sns", topic.Name, Region);
+        string endpoint = SqsSeed.ArnOf("sqs", queue.Name, Region);
         Pairs given = AttributesOf(entry, SnsAttributes.OfSubscription);
         FieldTable table = SnsAttributes.OfSubscription(given).With(SnsSubscription.Endpoint, FieldValue.Of(endpoint));
         Pairs stored = given.ConvertAll(one => (one.Name, table[one.Name]?.Text ?? ""));

@@ -11,7 +11,8 @@ internal sealed class SqsSeed(QueueSeed seed)
     private readonly HashSet<SeedNode> _begun = [];
 
     /// <summary>Returns an ARN. The server takes the same name in any region for the same resource.</summary>
-    public static string ArnOf(string service, string name) => $"arn:aws:{service}:us-east-1:{SqsCall.Account}:{name}";
+    public static string ArnOf(string service, string name, string region = "us-east-1") =>
+        $"arn:aws:{service}:{region}:{SqsCall.Account}:{name}";
 
     public void Read(SeedNode? section) =>
         seed.Keyspace.Each(section?.List("queues"), entry => Declare(entry, section!.List("queues")));
@@ -80,6 +81,20 @@ internal sealed class SqsSeed(QueueSeed seed)
             Update = link => CallAsync(link, "SetQueueAttributes", url, attributes.ToJsonString()),
         };
         seed.Add(step, batch => batch.CreateQueue(name, table));
+        SeedTags.Add(seed.Keyspace, step, ReadTagsAsync, WriteTagsAsync);
+
+        async Task<IEnumerable<(string, string)>> ReadTagsAsync(SeedLink link)
+        {
+            SeedReply reply = await link.PostAsync("AmazonSQS.ListQueueTags", $"{{{url}}}").ConfigureAwait(false);
+            return (reply.Json["Tags"]?.AsObject() ?? []).Select(static one => (one.Key, $"{one.Value}"));
+        }
+
+        async Task WriteTagsAsync(SeedLink link, (string Key, string Value)[] tags)
+        {
+            var map = new JsonObject(tags.Select(static one => KeyValuePair.Create(one.Key, (JsonNode?)one.Value)));
+            string request = $"{{{url},\"Tags\":{map.ToJsonString()}}}";
+            (await link.PostAsync("AmazonSQS.TagQueue", request).ConfigureAwait(false)).Check();
+        }
 
         async Task<SeedState> InspectAsync(SeedLink link)
         {

@@ -13,6 +13,7 @@ internal sealed class TopologySeed(QueueSeed seed)
         seed.Keyspace.Each(section?.List("exchanges"), entry => Declare(entry, "exchange"));
         seed.Keyspace.Each(section?.List("queues"), entry => Declare(entry, "queue"));
         seed.Keyspace.Each(section?.List("bindings"), Bind);
+        seed.Keyspace.Each(section?.List("policies"), AddPolicy);
     }
 
     private static string PathOf(params string[] parts) =>
@@ -76,6 +77,45 @@ internal sealed class TopologySeed(QueueSeed seed)
         seed.Add(step, isQueue
             ? batch => batch.DeclareQueue(name, traits, table)
             : batch => batch.DeclareExchange(name, type, traits, table));
+    }
+
+    private void AddPolicy(SeedNode entry)
+    {
+        (string host, SeedStep[] needs) = HostOf(entry);
+        var policy = new StandingPolicy(
+            host, entry.Name, entry["pattern"]!.Text, entry["applyTo"]?.Text ?? "all", entry["priority"]?.Number ?? 0,
+            TableOf(entry, entry["definition"]!.ToJson()!));
+        var wanted = new JsonObject
+        {
+            ["pattern"] = entry["pattern"]!.Text,
+            ["apply-to"] = entry["applyTo"]?.Text ?? "all",
+            ["priority"] = entry["priority"]?.Number ?? 0,
+            ["definition"] = FieldJson.Of(policy.Definition),
+        };
+        (string path, string json) = (PathOf("policies", host, entry.Name), wanted.ToJsonString());
+        bool limits = entry.Map("definition").Any(static one =>
+            one.Name is "message-ttl" or "expires" or "max-length" or "max-length-bytes" or "delivery-limit");
+        var step = new SeedStep(entry, "policy", entry.Name)
+        {
+            Scope = host,
+            Needs = needs,
+            Settings = json,
+            Inspect = InspectAsync,
+            Create = link => SendAsync(link, HttpMethod.Put, path, json),
+            Update = link => SendAsync(link, HttpMethod.Put, path, json),
+        };
+        seed.Add(step, batch => batch.SetPolicy(policy));
+
+        async Task<SeedState> InspectAsync(SeedLink link)
+        {
+            JsonNode? found = await GetAsync(link, path).ConfigureAwait(false);
+            SeedState state = wanted.Aggregate(
+                SeedState.Same, (sum, one) => sum.Compare(one.Key, Normal(found?[one.Key]), Normal(one.Value)));
+            bool mayDelete = limits && state != SeedState.Same
+                && await GetAsync(link, PathOf("queues", host)).ConfigureAwait(false) is JsonArray queues
+                && queues.Any(static queue => (long?)queue!["messages"] > 0);
+            return mayDelete ? state with { MayDelete = true } : found is null ? SeedState.Missing : state;
+        }
     }
 
     // The order of arguments has no meaning, and the type of a queue is compared by itself.

@@ -5,7 +5,8 @@ namespace Quorate.Amqp.Machine;
 
 /// <summary>
 /// Resets a keyspace. Connections and consumers stay. So do their queues, with the routes that lead there and those
-/// of their dead letters, because clients declare them only when they start.
+/// of their dead letters, because clients declare them only when they start. What the seed declares has only the seed's
+/// bindings.
 /// </summary>
 internal static class QueueReset
 {
@@ -53,9 +54,9 @@ internal static class QueueReset
         ];
         foreach (VirtualHost host in QueueQueries.VirtualHosts(store).Select(name => topology.Host(name)!).ToList())
         {
+            if (state.Has(FeatureLevel.SeededBindings)) { RemoveAddedBindings(host, IsSeeded); }
             HashSet<Destination> used = InUse(host);
-            topology.RemoveBindings(host.Exchanges.Values.SelectMany(static one => one.Bindings.Values)
-                .Where(one => !used.Contains(one.Destination) && !seeded.Contains(IdentityOf(one.Definition))));
+            RemoveAddedBindings(host, one => !used.Contains(one));
             foreach (LiveQueue queue in host.Queues.Values.OrderBy(static one => one.Id).ToList())
             {
                 Restore(state, queue, used.Contains(queue));
@@ -70,6 +71,14 @@ internal static class QueueReset
                 || Baseline.Find(store, Rows.Named(RowKind.VirtualHost, host.Name)) is not null;
             if (!stays) { topology.DeleteHost(host); }
         }
+
+        bool IsSeeded(Destination one) =>
+            Baseline.Find(store, one is LiveQueue queue ? queue.Definition.Key : ((Exchange)one).Definition.Key)
+                is not null;
+
+        void RemoveAddedBindings(VirtualHost host, Func<Destination, bool> leadsTo) =>
+            topology.RemoveBindings(host.Exchanges.Values.SelectMany(static one => one.Bindings.Values)
+                .Where(one => leadsTo(one.Destination) && !seeded.Contains(IdentityOf(one.Definition))));
     }
 
     private static byte[][] Prefixes(params RowKind[] kinds) => Array.ConvertAll(kinds, static kind => Rows.Key(kind));

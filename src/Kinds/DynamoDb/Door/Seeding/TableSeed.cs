@@ -35,10 +35,13 @@ internal static class TableSeed
             },
             Create = link => CallAsync(link, "CreateTable", json),
         });
+        AddTags(seed, table, step);
         if (entry["ttlAttribute"] is { } attribute) { step = seed.Add(TimeToLive(attribute, table, step)); }
         OrderedDictionary<Item, SeedStep> items = [];
-        seed.Each(ListOf(entry["items"], seed), item => AddItem(items, table, item, Typed(item)["M"]));
-        seed.Each(ListOf(entry["typedItems"], seed), item => AddItem(items, table, item, item.ToJson()));
+        var files = new ItemFiles(table, seed.Source);
+        seed.Each(
+            [.. files.ItemsOf(entry["items"]), .. files.ItemsOf(entry["typedItems"])],
+            item => AddItem(items, table, item, files.Typed(item)));
         seed.AddData(step, items.Values);
     });
 
@@ -118,6 +121,24 @@ internal static class TableSeed
         static IEnumerable<JsonNode> Elements(JsonNode? list) => list?.AsArray().OfType<JsonNode>() ?? [];
     }
 
+    private static void AddTags(KeyspaceSeed seed, TableDefinition table, SeedStep owner)
+    {
+        string resource = $"\"ResourceArn\":\"arn:aws:dynamodb:us-east-1:000000000000:table/{table.Name}\"";
+        SeedTags.Add(seed, owner, ReadAsync, WriteAsync);
+
+        async Task<IEnumerable<(string, string)>> ReadAsync(SeedLink link) =>
+            (await CallAsync(link, "ListTagsOfResource", $"{{{resource}}}").ConfigureAwait(false))["Tags"]!.AsArray()
+            .Select(static one => ($"{one!["Key"]}", $"{one["Value"]}"));
+
+        async Task WriteAsync(SeedLink link, (string Key, string Value)[] tags)
+        {
+            var list = new JsonArray(
+                [.. tags.Select(static one => new JsonObject { ["Key"] = one.Key, ["Value"] = one.Value })]);
+            string request = $"{{{resource},\"Tags\":{list.ToJsonString()}}}";
+            (await link.PostAsync(Target("TagResource"), request).ConfigureAwait(false)).Check();
+        }
+    }
+
     private static SeedStep TimeToLive(SeedNode attribute, TableDefinition table, SeedStep owner)
     {
         if (attribute.Text.Length is 0 or > 255) { throw attribute.Error("the name must have 1 to 255 characters"); }
@@ -141,30 +162,6 @@ internal static class TableSeed
 
         Task SetAsync(SeedLink link) => CallAsync(link, "UpdateTimeToLive", request);
     }
-
-    // The output of "aws dynamodb scan" has its list under "Items".
-    private static IReadOnlyList<SeedNode>? ListOf(SeedNode? value, KeyspaceSeed seed)
-    {
-        if (value is not { IsScalar: true }) { return value?.Items; }
-        SeedNode file = seed.Load(value);
-        return (file["Items"] ?? file) is { Kind: JsonValueKind.Array } list
-            ? list.Items
-            : throw file.Error("the file must be a list of items");
-    }
-
-    private static JsonObject Typed(SeedNode value) => value.Kind switch
-    {
-        JsonValueKind.Object => new()
-        {
-            ["M"] = new JsonObject(
-                value.Fields.Select(static one => KeyValuePair.Create(one.Name, (JsonNode?)Typed(one.Value)))),
-        },
-        JsonValueKind.Array => new() { ["L"] = new JsonArray([.. value.Items.Select(Typed)]) },
-        JsonValueKind.String => new() { ["S"] = value.Text },
-        JsonValueKind.Number => new() { ["N"] = value.Text },
-        JsonValueKind.Null => new() { ["NULL"] = true },
-        _ => new() { ["BOOL"] = value.Flag },
-    };
 
     private static void AddItem(
         OrderedDictionary<Item, SeedStep> items, TableDefinition table, SeedNode at, JsonNode? typed)

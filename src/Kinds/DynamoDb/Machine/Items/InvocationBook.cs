@@ -63,6 +63,10 @@ internal sealed class InvocationBook(TableState state)
         _value.Clear(MaxReplyBytes);
     }
 
+    /// <summary>Forgets all calls at once, by moving the head's clock past their expiry.</summary>
+    public void ExpireAll() =>
+        state.Head = state.Head with { Clock = Now + KeptMilliseconds + 1, Removals = state.Head.Removals + 1 };
+
     // A row that a compaction may have dropped must count as expired on every replica, also after a restore.
     private long Now => Math.Max(state.Clock, state.Head.Clock);
 

@@ -18,6 +18,7 @@ internal static class ConsumerGroupHeartbeatApi
         string group = call.About(AclResource.Group, request.GroupId);
         KafkaKeyspace keyspace = call.Session.Keyspace;
         ConsumerReply reply = await BeatAsync(call, request).ConfigureAwait(false);
+        if (reply.Error == StreamError.None) { keyspace.Connected()?.NoteMember(call.Session, reply.Member); }
         reply = await SubscriptionResolver.RefreshAsync(call, group, reply).ConfigureAwait(false);
         using IReadView? view = await keyspace.ReadAsync(ReadLevel.Local, call.Session.Gone).ConfigureAwait(false);
         if (view is null) { reply = new(StreamError.CoordinatorNotAvailable); }

@@ -58,6 +58,11 @@ internal static class FetchApi
                 attempt.Write(views, partitions, sessionId);
             }
 
+            if (!call.Session.IsBrowsing && call.Session.Keyspace.Connected() is { } connected)
+            {
+                foreach (FetchedPartition one in partitions) { connected.NoteFetch(call.Session, one.Name); }
+            }
+
             if (room.MissingBytes > 0)
             {
                 room.Release(begin);

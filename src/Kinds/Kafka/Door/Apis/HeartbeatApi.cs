@@ -16,6 +16,7 @@ internal static class HeartbeatApi
         HeartbeatRequest request = call.Read<HeartbeatRequest>();
         string group = call.About(AclResource.Group, request.GroupId);
         var who = new MemberClaim(request.Generation, request.MemberId, request.InstanceId);
+        call.Session.Keyspace.Connected()?.NoteMember(call.Session, who.Id);
         if (await IdleCalls
             .TryBeatAsync(call, group, who.Id, (view, member) => IdleRequests.IsSteady(view, member, who))
             .ConfigureAwait(false))

@@ -27,6 +27,7 @@ internal static class JoinGroupApi
             await GroupRequests.ProposeAsync(call, command).ConfigureAwait(false);
         JoinTicket ticket =
             error == StreamError.None ? JoinTicket.Read(reply.Span) : JoinTicket.Refused(error, facts.Id);
+        call.Session.Keyspace.Connected()?.NoteMember(call.Session, ticket.Member);
         try
         {
             // From version 9, a static leader that returns is told that it leads, but must not assign (KIP-814).

@@ -74,6 +74,7 @@ internal sealed class SessionClient : KafkaClient, IDisposable
             throw new MessageException(404, "topic-not-found", $"The topic '{topic}' does not exist. Create it first.");
         }
 
+        _keyspace.Connected()?.NotePoll(_keyspace.Name, topic);
         string setting = BrokerSettings.ConsumerSession[GroupSettings.BrokerPrefix.Length..];
         _groupHasSessionTimeout =
             GroupSettings.Read(view, group).ContainsKey(setting) || GroupSettings.Inherited(view).ContainsKey(setting);
@@ -108,6 +109,7 @@ internal sealed class SessionClient : KafkaClient, IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
+        _keyspace.Connected()?.Forget(_session);
         _session.Throttle.End();
         _session.Memory.Dispose();
     }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Core;
@@ -40,6 +41,23 @@ internal sealed class RegistryConnection : HttpSession
 
     /// <summary>True if the clients of a port speak to the registry, and not Kafka's protocol.</summary>
     public static bool Serves(DoorPort port) => port.Scheme == Scheme.Clear || port.Scheme == Scheme.Tls;
+
+    /// <summary>True if a connection begins with a letter, which the length of a Kafka request never does.</summary>
+    public static async Task<bool> BeginsAsync(ConnectionContext connection, CancellationToken stops)
+    {
+        try
+        {
+            ReadOnlySequence<byte> first =
+                (await connection.Transport.Input.ReadAsync(stops).ConfigureAwait(false)).Buffer;
+            bool isLetter = first.FirstSpan is [>= (byte)'A' and <= (byte)'Z', ..];
+            connection.Transport.Input.AdvanceTo(first.Start);
+            return isLetter;
+        }
+        catch (Exception e) when (IsDisconnect(e))
+        {
+            return false;
+        }
+    }
 
     /// <summary>Serves a connection, and returns what the next member's door must know, or null at its end.</summary>
     public static async Task<ReadOnlyMemory<byte>?> ServeAsync(

@@ -1,6 +1,7 @@
 using Quorate.Core;
 using Quorate.Doors.AccessKeys;
 using Quorate.Doors.Audit;
+using Quorate.Doors.Dashboard;
 using Quorate.Doors.Host;
 using Quorate.Doors.Http1;
 using Quorate.Kafka.Door.Access;
@@ -46,6 +47,14 @@ internal sealed class RegistryLogin(HttpSession session, KafkaKeyspace keyspace)
             bool isKnown = false;
             try
             {
+                // Unlike the name in a certificate, this one must not fall back to one of the keyspace's own users.
+                if (VouchedConnection.UserOf(session.Connection) is { } vouched)
+                {
+                    Caller = ClusterUsers.FindQualified(view, vouched) is { } found
+                        ? new(vouched, found.PasswordRevision, Host)
+                        : StreamCaller.Nobody;
+                }
+
                 isKnown = keyspace.Access.Knows(shard, view, Caller);
                 if (isKnown) { return (shard, view); }
                 bool isBasic = header?.StartsWith(KeyAuthenticator.Basic, StringComparison.OrdinalIgnoreCase) == true;

@@ -49,6 +49,7 @@ public static class CreateTopic
         };
         state.Topics.Put(state.Store, topic);
         TopicLog.NoteTopic(state, name, topic);
+        StreamReset.Continue(state, topic);
         return StreamError.None;
     }
 

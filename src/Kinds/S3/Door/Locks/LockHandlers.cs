@@ -82,7 +82,8 @@ internal static class LockHandlers
         return call.FindObject().Lock;
     }
 
-    private static DefaultRetention ReadConfiguration(XmlInput root)
+    /// <summary>Reads the document of PutObjectLockConfiguration.</summary>
+    public static DefaultRetention ReadConfiguration(XmlInput root)
     {
         if (root.Only("ObjectLockEnabled", "Rule").Value("ObjectLockEnabled") != "Enabled")
         {

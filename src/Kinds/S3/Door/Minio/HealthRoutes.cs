@@ -1,24 +1,26 @@
+using System.Text;
 using Quorate.S3.Door.Api;
 
 namespace Quorate.S3.Door.Minio;
 
-/// <summary>Serves MinIO's health checks, which <c>mc ready</c> and many Compose files and probes use.</summary>
+/// <summary>Serves the health checks of MinIO and LocalStack, which many Compose files and probes use.</summary>
 internal static class HealthRoutes
 {
     private const string Live = "health/live";
+    private const string Json = "application/json";
+    private const string LocalStack = "_localstack"; // No bucket can have this name.
 
     /// <summary>True for a health check. These are never signed, so a bucket named minio keeps its objects.</summary>
     public static bool Matches(S3Exchange exchange) =>
-        exchange is
-        {
-            Bucket: "minio", Key: Live or "health/ready" or "health/cluster" or "health/cluster/read",
-            Method: "GET" or "HEAD", IsVirtualHost: false, IsDashboard: false,
-        }
+        exchange is { Method: "GET" or "HEAD", IsVirtualHost: false, IsDashboard: false }
+        && (exchange.Bucket, exchange.Key)
+            is ("minio", Live or "health/ready" or "health/cluster" or "health/cluster/read")
+            or (LocalStack, "health" or "init" or "init/ready")
         && (exchange.Header("authorization") ?? exchange.Query("X-Amz-Signature") ?? exchange.Query("Signature"))
             is null;
 
     /// <summary>Answers 200, or throws. All checks but liveness need a linearizable read of the index.</summary>
-    public static async ValueTask ServeAsync(S3Exchange exchange)
+    public static async ValueTask ServeAsync(S3Exchange exchange, bool isAwsPort)
     {
         // A 200 would promise that the cluster keeps its quorum without this member.
         if (ApiCall.IsTrue(exchange.Query("maintenance"))) { throw ApiErrors.NotImplemented("the maintenance check"); }
@@ -32,6 +34,21 @@ internal static class HealthRoutes
             }
         }
 
-        await exchange.Response.SendAsync(200).ConfigureAwait(false);
+        byte[]? json = exchange.Bucket == LocalStack ? Encoding.UTF8.GetBytes(Report(exchange.Key, isAwsPort)) : null;
+        await (json is null ? exchange.Response.SendAsync(200) : exchange.Response.SendAsync(200, json, Json))
+            .ConfigureAwait(false);
+    }
+
+    // The seed takes the place of init scripts, and a member is ready only after it.
+    private static string Report(string check, bool isAwsPort)
+    {
+        string[] services = isAwsPort ? ["dynamodb", "dynamodbstreams", "s3", "sns", "sqs", "sts"] : ["s3"];
+        string states = string.Join(", ", services.Select(static name => $"\"{name}\": \"running\""));
+        return check switch
+        {
+            "health" => $"{{\"services\": {{{states}}}, \"edition\": \"quorate\"}}",
+            "init" => """{"completed": {"BOOT": true, "START": true, "READY": true}, "scripts": []}""",
+            _ => """{"completed": true, "scripts": []}""",
+        };
     }
 }

@@ -11,6 +11,7 @@ namespace Quorate.S3.Door.Seeding;
 /// <summary>Reads the buckets of a seed file, and their folders of objects.</summary>
 internal static class BucketSeed
 {
+    private const string Creation = "CreateBucketConfiguration";
     private const long MaxObjectBytes = 5L * 1024 * 1024 * 1024;
 
     private static readonly FileExtensionContentTypeProvider ContentTypes = new();
@@ -18,12 +19,17 @@ internal static class BucketSeed
     public static void Read(SeedNode section, KeyspaceSeed seed) => seed.Each(section.List("buckets"), entry =>
     {
         string name = Buckets.IsValidName(entry.Name) ? entry.Name : throw entry.Error(Buckets.NameRules);
+        string location = seed.Source.Region is not "us-east-1" and var region
+            ? $"<{Creation}><LocationConstraint>{region}</LocationConstraint></{Creation}>"
+            : "";
         SeedStep last = seed.Add(new(entry, "bucket", name)
         {
+            IsEntry = true,
             Inspect = async link => SeedState.Of(await HeadAsync(link, $"/{name}").ConfigureAwait(false) is not null),
-            Create = link => SendAsync(link, SeedLink.Request(HttpMethod.Put, $"/{name}")),
+            Create = link => SendAsync(link, SeedLink.Request(HttpMethod.Put, $"/{name}", new StringContent(location))),
         });
         if (entry["versioning"] is { } versioning) { last = seed.Add(Versioning(versioning, last)); }
+        last = new BucketSettingSeed(seed, entry).AddAfter(last);
         if (entry["objects"] is not { } folder) { return; }
         IEnumerable<(string Key, FileInfo File)> files = FilesIn(folder, new(folder.FullPath), "");
         foreach ((_, FileInfo file) in files) { Open(folder, file).Dispose(); }

@@ -9,8 +9,11 @@ namespace Quorate.S3.Machine.Index;
 /// <summary>The index of an S3 keyspace: buckets, objects, uploads, and the bodies that they refer to.</summary>
 public sealed class IndexMachine : KindMachine, IChunkIndexMachine, IStateMachine
 {
-    private readonly IndexState _state = new();
+    private readonly IndexState _state;
     private ByteWriter? _inlineBytes;
+
+    /// <summary>Creates the machine of one replica.</summary>
+    public IndexMachine() => _state = new(Savepoint);
 
     /// <inheritdoc/>
     protected override long? OwnDeadline => _state.Reaper.Next;
@@ -109,10 +112,22 @@ public sealed class IndexMachine : KindMachine, IChunkIndexMachine, IStateMachin
     protected override byte[][] DefinitionRows() => [IndexRows.AccessKey("")];
 
     /// <inheritdoc/>
-    protected override void ResetOwn(in CommittedCommand command, IStoreWriter store, ByteWriter fences)
+    protected override void ResetOwn(
+        ResetCommand reset, in CommittedCommand command, IStoreWriter store, ByteWriter fences)
     {
         _state.Begin(store, new(0, command.Clock), caller: default, grace: 0);
-        IndexReset.Apply(_state, fences);
+        IndexReset.Apply(_state, command.Index, fences);
+    }
+
+    /// <inheritdoc/>
+    protected override bool IsDataRow(ReadOnlySpan<byte> row) =>
+        row is [IndexRows.OfSlot, ..] || IndexRows.KindOf(row) == RowKind.Bucket;
+
+    /// <inheritdoc/>
+    protected override long? PrepareSavepoint(in CommittedCommand command, IStoreWriter store, ByteWriter note)
+    {
+        _state.Finish(store);
+        return BucketQueries.All(store).Select(_state.UsageOf).Sum(static usage => 1 + usage.Versions + usage.Uploads);
     }
 
     /// <inheritdoc/>

@@ -1,5 +1,6 @@
 using Quorate.Core;
 using Quorate.S3.Machine.Events;
+using Quorate.StateMachines.Common;
 
 namespace Quorate.S3.Machine.Index;
 
@@ -15,14 +16,17 @@ internal sealed class IndexState
     private int _level;
     private Bucket? _lastBucket;
 
-    public IndexState()
+    public IndexState(Savepoint savepoint)
     {
+        Savepoint = savepoint;
         Bodies = new(this);
         Versions = new(this);
         Reaper = new(this);
         Stamps = new(this);
         Events = new(this);
     }
+
+    public Savepoint Savepoint { get; }
 
     public BodyBook Bodies { get; }
 
@@ -34,7 +38,7 @@ internal sealed class IndexState
 
     public EventBook Events { get; }
 
-    public IStoreWriter Store { get; private set; } = null!;
+    public IStoreWriter Store { get; private set => field = Savepoint.Over(value); } = null!;
 
     public IndexHead Head { get; set; }
 

@@ -46,6 +46,24 @@ internal sealed class Reaper(IndexState state)
 
     public void RemoveAfterGrace(ContentRef content) => Schedule(_grace, state.GraceEnd, content);
 
+    /// <summary>Spares the content and the buckets that a reset brings back.</summary>
+    public void Cancel(HashSet<ContentRef> contents)
+    {
+        const int TimerOffset = 2 + sizeof(long);
+        RowKind[] agendas = contents.Count == 0 ? [RowKind.Due] : [RowKind.Due, RowKind.Grace];
+        foreach (RowKind agenda in agendas)
+        {
+            foreach ((byte[] row, _) in Baseline.Read(state.Store, [IndexRows.OfIndex, (byte)agenda]))
+            {
+                if (row.AsSpan(TimerOffset) is not [ContentTimer, .. var content]
+                    || contents.Contains(Fields.Whole(content, ContentRef.Read)))
+                {
+                    state.Store.Delete(row);
+                }
+            }
+        }
+    }
+
     /// <summary>Starts to abort the uploads of a deleted bucket.</summary>
     public void RemoveUploads(Bucket bucket) =>
         _due.Add(state.Store, state.Now.Clock, UploadsTimer, IndexRows.Keyed(bucket, RowKind.Upload, ""));
