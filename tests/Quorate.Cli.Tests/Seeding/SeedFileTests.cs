@@ -35,6 +35,14 @@ public sealed class SeedFileTests : IDisposable
     [InlineData("amqp:| bindings:| - exchange: amq.topic|   queue: none", 4, "no valid queue 'none'")]
     [InlineData(Table + "   items:|   - {id: a}|   - {id: 5}", 7, "Type mismatch")]
     [InlineData(Table + "   items:|   - {id: a}|   - {id: a}", 7, "line 6 has the same key")]
+    [InlineData(Table + "   items:|   - {id: a, limit: .inf}", 6, "cannot be stored")]
+    [InlineData(Table + "   items:|   - {DeleteRequest: {Key: {id: {S: a}}}}", 6, "only put")]
+    [InlineData("region: EU West", 1, "eu-west-1")]
+    [InlineData("s3:| buckets:| - name: one|   notifications: [{queue: none}]", 4, "no valid queue 'none'")]
+    [InlineData("s3:| buckets:| - name: one|   cors: [{AllowedOrigins: [a], Methods: [GET]}]", 4, "AllowedMethod")]
+    [InlineData("s3:| buckets:| - name: one|   lifecycle: [{Status: Enabled}]", 4, "one action")]
+    [InlineData("kafka:| schemas:| - {subject: a, schema: {type: wide}}", 3, "no valid Avro schema")]
+    [InlineData("redis:| keys:|  a: {list: [b], groups: [c]}", 3, "must be a stream")]
     [InlineData("keyspaces:|- name: a|  shards: 2", 3, "only one shard")]
     [InlineData("keyspaces:|- name: a|  s3: {}", 3, "kind: s3")]
     [InlineData("roles:|- name: a|  grants:|  - {keyspace: s3, rights: read, prefix: }", 4, "needs a value")]
@@ -61,6 +69,41 @@ public sealed class SeedFileTests : IDisposable
         encoding => Assert.Equal(
             ["007", "1.10"], new SeedFile(Save(text, encoding)).Keyspaces["kafka"].Steps.Select(step => step.Name)));
 
+    [Theory]
+    [InlineData("id;price\na;4,50", 2, "ambiguous")]
+    [InlineData("id;price\na;1.200", 2, "ambiguous")]
+    [InlineData("id,price\na,1\nb,n/a", 3, "ambiguous")]
+    [InlineData("id,price\na,4,50", 2, "2 cells")]
+    [InlineData("id,note\na,\"two\nlines\"\nb,\"open", 4, "never closed")]
+    [InlineData("sku,price\na,1", 1, "the key 'id'")]
+    public void An_error_in_a_CSV_file_names_its_line(string csv, int line, string words)
+    {
+        string problem = Assert.Single(SeedFile.ProblemsOf(SaveCsv(csv)));
+        Assert.Contains($"items.csv line {line}: ", problem, StringComparison.Ordinal);
+        Assert.Contains(words, problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Any_text_survives_CSV_and_any_damage_is_reported()
+    {
+        var random = new Random(101);
+        for (int i = 0; i < 100; i++)
+        {
+            (char separator, string end) = (",;\t"[i % 3], i % 2 == 0 ? "\n" : "\r\n");
+            string[] keys = [.. Enumerable.Range(0, 4).Select(row => $"{Noise()}{row}")];
+            string csv = $"id{separator}n{end}" + string.Join(
+                end, keys.Select(key => $"\"{key.Replace("\"", "\"\"", StringComparison.Ordinal)}\"{separator}1"));
+            Assert.Equal(
+                keys.Select(static key => $"'{key}'"),
+                new SeedFile(SaveCsv(csv)).Data.Single().Entries.Select(static step => step.Name));
+            Assert.All(
+                SeedFile.ProblemsOf(SaveCsv(csv.Insert(random.Next(csv.Length), Noise()))).Take(1),
+                static problem => Assert.Contains("items.csv line ", problem, StringComparison.Ordinal));
+        }
+
+        string Noise() => new(random.GetItems("a ,;\t\"\r\né".AsSpan(), random.Next(6)));
+    }
+
     [Fact]
     public void Aliases_cannot_fill_the_memory()
     {
@@ -71,6 +114,12 @@ public sealed class SeedFileTests : IDisposable
     }
 
     public void Dispose() => _folder.Dispose();
+
+    private string SaveCsv(string csv)
+    {
+        File.WriteAllText(Path.Combine(_folder.Path, "items.csv"), csv);
+        return Save($"{Table}   items: items.csv".Replace('|', '\n'), Encoding.UTF8);
+    }
 
     private string Save(string text, Encoding encoding)
     {

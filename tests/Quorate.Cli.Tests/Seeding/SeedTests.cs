@@ -1,4 +1,7 @@
+using System.IO.Compression;
 using System.Net;
+using System.Text;
+using System.Text.Json.Nodes;
 using Quorate.Core;
 using Quorate.Fixtures;
 using Quorate.Node;
@@ -102,6 +105,70 @@ public sealed class SeedTests : IAsyncDisposable
             (TlsSettingKeys.Client.CertFile, authority.CertFile("server")),
             (TlsSettingKeys.Client.KeyFile, authority.KeyFile("server")),
             (SettingKeys.InitialRootPasswordFile, _servers.DirectoryOf("app.password"))).ReadyAsync();
+    }
+
+    [Fact]
+    public async Task The_further_settings_are_applied_and_outlast_a_reset()
+    {
+        string manual = await File.ReadAllTextAsync(Repository.Path("docs", "seed.md"), Stop);
+        await File.WriteAllTextAsync(_file, manual.Split("```")[3]["yaml".Length..], Stop);
+        await Start("a", Listen("s3"), (SettingKeys.Seed, _file), (SettingKeys.AllowReset, "true")).ReadyAsync();
+        Assert.Equal(Unchanged, await ApplyAsync());
+        (await _http.DeleteAsync(Url("s3", "photos?cors"), Stop)).EnsureSuccessStatusCode().Dispose();
+        Assert.Contains("create cors setting", await ApplyAsync(ExitCode.Ok, "--dry-run"), StringComparison.Ordinal);
+
+        await RunAsync("reset");
+        Assert.Equal(Unchanged, await ApplyAsync());
+        string rules = await _http.GetStringAsync(Url("s3", "photos?notification"), Stop);
+        Assert.Contains("arn:aws:sqs:eu-west-1:000000000000:arrivals", rules, StringComparison.Ordinal);
+        string health = await _http.GetStringAsync(Url("s3", "_localstack/health"), Stop);
+        Assert.Equal("running", $"{JsonNode.Parse(health)!["services"]!["s3"]}");
+    }
+
+    [Fact]
+    public async Task Each_form_of_an_item_file_gives_the_same_item()
+    {
+        const string Typed = """{"id":{"S":"07"},"price":{"N":"0.5"},"stock":{"N":"31"},"sold":{"BOOL":true}}""";
+        Dictionary<string, string> files = new()
+        {
+            ["plain.yaml"] = "- {id: '07', price: +.5, stock: 0x1F, sold: True}",
+            ["lines.jsonl"] = """{"id":"07","price":5e-1,"stock":31,"sold":true}""" + "\n\n",
+            ["scan.json"] = $$"""{"Items":[],"Count":0} {"Items":[{{Typed}}],"Count":1}""",
+            ["batch.json"] = $$"""{"live":[{"PutRequest":{"Item":{{Typed}} } }]}""",
+            ["sheet.csv"] = "Prices\r\nid; price; stock (N); sold; note\r\n\r\n07; 0.5; \"31\"; TRUE;\r\n",
+            ["export/AWSDynamoDB/1/manifest-files.json"] = """{"itemCount":1}""",
+        };
+        Directory.CreateDirectory(_servers.DirectoryOf("export/AWSDynamoDB/1/data"));
+        foreach ((string name, string text) in files)
+        {
+            await File.WriteAllTextAsync(_servers.DirectoryOf(name), text, Stop);
+        }
+
+        await using (FileStream file = File.Create(_servers.DirectoryOf("export/AWSDynamoDB/1/data/a.json.gz")))
+        await using (var packed = new GZipStream(file, CompressionMode.Compress))
+        {
+            await packed.WriteAsync(Encoding.UTF8.GetBytes($$"""{"Item":{{Typed}} }"""), Stop);
+        }
+
+        string[] tables = [.. files.Keys.Select(static name => name.Split('/')[0])];
+        await File.WriteAllTextAsync(_file, SeedOf(static name => name), Stop);
+        await Start("a", (SettingKeys.Seed, _file)).ReadyAsync();
+        await File.WriteAllTextAsync(_file, SeedOf(static _ => $"[{Typed}]"), Stop);
+        Assert.Equal(Unchanged, await ApplyAsync());
+
+        string SeedOf(Func<string, string> items) => "dynamodb:\n tables:" + string.Concat(
+            tables.Select(name => $"\n - {{name: {name}, partitionKey: id, items: {items(name)}}}"));
+    }
+
+    [Fact]
+    public async Task The_stream_commands_reach_their_cluster_through_its_client_port()
+    {
+        await File.WriteAllTextAsync(_file, "kafka: {topics: [kept, orders]}", Stop);
+        await Start("a").ReadyAsync();
+        Assert.Contains("no keyspace", await RunAsync("stream list", ExitCode.Precondition), StringComparison.Ordinal);
+        await ApplyAsync();
+        await RunAsync("stream delete orders --yes");
+        Assert.Matches(@"\A[^\n]*\nkept [^\n]*\n\z", await RunAsync("stream list"));
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using System.Threading.Channels;
 using Confluent.Kafka;
 using Quorate.Client;
@@ -170,8 +171,8 @@ public sealed class ResetTests(ResetTests.Seeded seeded) : IClassFixture<ResetTe
     public async Task A_stream_iterator_continues_after_the_deleted_records()
     {
         const string Tables = "DynamoDB_20120810", Streams = "DynamoDBStreams_20120810";
-        JsonNode list = await CallAsync($"{Streams}.ListStreams", "{}");
-        string stream = $"'StreamArn':'{list["Streams"]![0]!["StreamArn"]}'";
+        JsonNode table = await CallAsync($"{Tables}.DescribeTable", "{'TableName':'orders'}");
+        string stream = $"'StreamArn':'{table["Table"]!["LatestStreamArn"]}'";
         JsonNode shards = (await CallAsync($"{Streams}.DescribeStream", $"{{{stream}}}"))["StreamDescription"]!;
         JsonNode iterator = await CallAsync(
             $"{Streams}.GetShardIterator",
@@ -181,8 +182,124 @@ public sealed class ResetTests(ResetTests.Seeded seeded) : IClassFixture<ResetTe
         await _cluster.ResetAsync(Stop);
         await CallAsync($"{Tables}.PutItem", "{'TableName':'orders','Item':{'id':{'S':'new'}}}");
         JsonArray records = (await CallAsync($"{Streams}.GetRecords", iterator.ToJsonString()))["Records"]!.AsArray();
-        Assert.Equal(["seeded", "new"], records.Select(static one => $"{one!["dynamodb"]!["Keys"]!["id"]!["S"]}"));
+        Assert.Equal(["new"], records.Select(static one => $"{one!["dynamodb"]!["Keys"]!["id"]!["S"]}"));
         Assert.Equal(2, (int)(await CallAsync($"{Tables}.Scan", "{'TableName':'orders'}"))["Count"]!);
+    }
+
+    [Fact]
+    public async Task A_reset_undoes_the_changes_and_writes_no_other_data_again()
+    {
+        const string Tables = "DynamoDB_20120810";
+        await using ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync(
+            $"{_cluster.RedisServers.Split(',')[0]},allowAdmin=true,asyncTimeout=120000");
+        IDatabase db = redis.GetDatabase(2);
+        var bucket = new Uri(_cluster.AwsEndpoints[0], "files/");
+        await _cluster.ResetAsync(Stop);
+        string before = await DescribeAsync();
+        for (int round = 0; round < 3; round++)
+        {
+            await _cluster.Client.Kv.DeleteAsync("mode", cancellationToken: Stop);
+            await db.StreamReadGroupAsync("jobs", "workers", "one");
+            await db.HashSetAsync("user", [.. Enumerable.Range(0, 500).Select(static i => new HashEntry(i, i))]);
+            await db.KeyExpireAsync("session", TimeSpan.FromSeconds(100));
+            if (round > 0) { await db.ExecuteAsync(round == 1 ? "FLUSHDB" : "FLUSHALL"); }
+            await CallAsync($"{Tables}.DeleteItem", "{'TableName':'orders','Key':{'id':{'S':'seeded'}}}");
+            await CallAsync(
+                $"{Tables}.TransactWriteItems",
+                "{'ClientRequestToken':'same','TransactItems':[{'Put':{'TableName':'orders',"
+                + $"'Item':{{'id':{{'S':'{round}'}}}}}}}}]}}");
+            using var body = new ByteArrayContent(seeded.Large);
+            (await _http.PutAsync(new Uri(bucket, "added"), body, Stop)).EnsureSuccessStatusCode().Dispose();
+            string version = Regex.Match(before, "large</Key><VersionId>(\\w+)").Groups[1].Value;
+            (await _http.DeleteAsync(new Uri(bucket, $"large?versionId={version}"), Stop)).EnsureSuccessStatusCode();
+
+            await _cluster.ResetAsync(Stop);
+            Assert.Equal(before, await DescribeAsync());
+            Assert.Equal(seeded.Large, await _http.GetByteArrayAsync(new Uri(bucket, "large"), Stop));
+            Assert.InRange((await db.KeyTimeToLiveAsync("session"))!.Value.TotalSeconds, 3000, 3600);
+        }
+
+        // Revisions and the ids of versions and entries would differ if the data were written again.
+        async Task<string> DescribeAsync() => string.Join(
+            '\n',
+            (await _cluster.Client.Kv.GetAsync("untouched", cancellationToken: Stop))!.ModRevision,
+            (await _cluster.Client.Kv.GetAsync("mode", cancellationToken: Stop))!.Value,
+            (await db.StreamRangeAsync("jobs")).Single().Id,
+            (await db.StreamGroupInfoAsync("jobs")).Single().PendingMessageCount,
+            await db.HashLengthAsync("user"),
+            await db.ExecuteAsync("DBSIZE"),
+            await CallAsync($"{Tables}.Scan", "{'TableName':'orders','ConsistentRead':true}"),
+            await _http.GetStringAsync(new Uri(bucket, "?versions"), Stop));
+    }
+
+    [Fact]
+    public async Task A_seeded_table_that_a_test_has_deleted_returns_with_its_items()
+    {
+        await CallAsync("DynamoDB_20120810.DeleteTable", "{'TableName':'orders'}");
+        await _cluster.ResetAsync(Stop);
+        const string Scan = "{'TableName':'orders','ConsistentRead':true}";
+        Assert.Equal(1, (int)(await CallAsync("DynamoDB_20120810.Scan", Scan))["Count"]!);
+    }
+
+    [Fact]
+    public async Task A_consumer_without_a_group_gets_the_first_record_of_the_next_topic()
+    {
+        using IProducer<Null, string> producer =
+            new ProducerBuilder<Null, string>(new ProducerConfig { BootstrapServers = _cluster.KafkaServers }).Build();
+        using IConsumer<Null, string> consumer = new ConsumerBuilder<Null, string>(
+            new ConsumerConfig { BootstrapServers = _cluster.KafkaServers, GroupId = "unused" }).Build();
+        DeliveryResult<Null, string> old = await producer.ProduceAsync("assigned", new() { Value = "old" }, Stop);
+        consumer.Assign(old.TopicPartitionOffset);
+        Assert.Equal("old", consumer.Consume(Eventually.Deadline).Message.Value);
+
+        await _cluster.ResetAsync(Stop);
+        Assert.Equal(1, (await producer.ProduceAsync("assigned", new() { Value = "new" }, Stop)).Offset.Value);
+    }
+
+    [Fact]
+    public async Task A_consumer_that_has_died_leaves_its_group_and_its_topic_goes()
+    {
+        var config = new ConsumerConfig
+        {
+            BootstrapServers = _cluster.KafkaServers,
+            GroupId = "dead",
+            GroupInstanceId = "static", // Such a member does not leave its group when it ends.
+            SessionTimeoutMs = 290_000,
+            AutoOffsetReset = AutoOffsetReset.Earliest,
+        };
+        using IAdminClient admin =
+            new AdminClientBuilder(new AdminClientConfig { BootstrapServers = _cluster.KafkaServers }).Build();
+        using IProducer<Null, string> producer = new DependentProducerBuilder<Null, string>(admin.Handle).Build();
+        await producer.ProduceAsync("orphan", new() { Value = "old" }, Stop);
+        using (IConsumer<Null, string> consumer = new ConsumerBuilder<Null, string>(config).Build())
+        {
+            consumer.Subscribe("orphan");
+            Assert.NotNull(consumer.Consume(Eventually.Deadline));
+        }
+
+        await Eventually.TrueAsync(async () =>
+        {
+            await _cluster.ResetAsync(Stop);
+            return admin.GetMetadata(Eventually.Deadline).Topics.TrueForAll(static one => one.Topic != "orphan");
+        });
+    }
+
+    [Fact]
+    public async Task A_seeded_queue_with_a_consumer_loses_the_binding_that_a_test_added()
+    {
+        await using IConnection connection =
+            await new ConnectionFactory { Uri = _cluster.AmqpEndpoints[0] }.CreateConnectionAsync(Stop);
+        await using IChannel channel = await connection.CreateChannelAsync(new(true, true), Stop);
+        var keys = Channel.CreateUnbounded<string>();
+        var consumer = new AsyncEventingBasicConsumer(channel);
+        consumer.ReceivedAsync += async (_, one) => await keys.Writer.WriteAsync(one.RoutingKey);
+        await channel.BasicConsumeAsync("inbox", autoAck: true, consumer, Stop);
+        await channel.QueueBindAsync("inbox", "amq.direct", "added", cancellationToken: Stop);
+
+        await _cluster.ResetAsync(Stop);
+        await channel.BasicPublishAsync("amq.direct", "added", new byte[1], Stop);
+        await channel.BasicPublishAsync("amq.direct", "seeded", new byte[1], Stop);
+        Assert.Equal("seeded", await keys.Reader.ReadAsync(Stop));
     }
 
     private async Task<JsonNode> CallAsync(string target, string json)
@@ -195,22 +312,33 @@ public sealed class ResetTests(ResetTests.Seeded seeded) : IClassFixture<ResetTe
 
     public sealed class Seeded : IAsyncLifetime
     {
-        private readonly string _file = Path.GetTempFileName();
+        private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("reset-");
+
+        public byte[] Large { get; } = [.. Enumerable.Range(0, 300_000).Select(static i => (byte)(i % 251))];
 
         public TestCluster Cluster { get; private set; } = null!;
 
         public async ValueTask InitializeAsync()
         {
             const string Seed = """
-                etcd: { keys: { mode: seeded } }
+                etcd: { keys: { mode: seeded, untouched: seeded } }
+                redis:
+                  keys:
+                    jobs: { stream: [{ kind: mail }], groups: [workers], database: 2 }
+                    user: { hash: { name: Ada }, database: 2 }
+                    session: { string: ada, ttl: 3600, database: 2 }
+                s3: { buckets: [{ name: files, versioning: true, objects: files }] }
+                amqp: { queues: [inbox], bindings: [{ exchange: amq.direct, queue: inbox, routingKey: seeded }] }
                 kafka: { topics: [seeded] }
                 sqs: { queues: [jobs.fifo] }
                 dynamodb: { tables: [{ name: orders, partitionKey: id, stream: KEYS_ONLY, items: [{ id: seeded }] }] }
                 """;
-            await File.WriteAllTextAsync(_file, Seed);
+            string file = Path.Combine(_folder.FullName, "seed.yaml");
+            await File.WriteAllTextAsync(file, Seed);
+            await File.WriteAllBytesAsync(Path.Combine(_folder.CreateSubdirectory("files").FullName, "large"), Large);
             Cluster = await TestCluster.StartAsync(new()
             {
-                Seed = _file,
+                Seed = file,
                 Redis = true,
                 Kafka = true,
                 Amqp = true,
@@ -221,7 +349,7 @@ public sealed class ResetTests(ResetTests.Seeded seeded) : IClassFixture<ResetTe
 
         public ValueTask DisposeAsync()
         {
-            File.Delete(_file);
+            _folder.Delete(recursive: true);
             return Cluster.DisposeAsync();
         }
     }
