@@ -104,7 +104,9 @@ internal sealed class ResetAdmin(
         ILookup<string, string>? clients = _node.Level >= FeatureLevel.Savepoints
             ? await ResetCalls.ClientsAsync(_node, target, stop).ConfigureAwait(false)
             : null;
-        IEnumerable<string> filled = rollsBack && target.Seed is not null ? target.Seed.Filled.AsEnumerable() : [];
+        string[] filled = rollsBack && target.Seed is not null
+            ? [.. target.Seed.Filled.Where(name => !_compared.TryGetValue(name, out var known) || known.Matches)]
+            : [];
         var round = new ResetRound(_node, spreader, filled, clients, stop);
         var reset = new ResetCommand(served.Member.Scheduler.NextRandom() | 1, target.SeedId);
         ResetCommand first = reset with { NeedsBaseline = target.StartsLocked };

@@ -22,7 +22,7 @@ internal sealed class MemberSeed(SeedFile file, INodeClient node, DoorHost doors
     public IEnumerable<string> Keyspaces => file.Keyspaces.Keys;
 
     /// <inheritdoc/>
-    public IReadOnlySet<string> Filled => field ??=
+    public IReadOnlySet<string> Filled { get; } =
         file.Keyspaces.Where(static one => one.Value.Data.Exists(static data => data.Entries.Any()))
             .Select(static one => one.Key).ToHashSet();
 

@@ -161,7 +161,10 @@ internal static class DevCommand
             if (isForTests)
             {
                 string? kept = parsed.GetValue(dataDir) is { } given ? CreateDirectory(given) : null;
-                var cluster = new SuiteCluster(count, parsed.GetValue(portOffset), kept, addresses) { SeededRegion = region };
+                var cluster = new SuiteCluster(count, parsed.GetValue(portOffset), kept, addresses)
+                {
+                    SeededRegion = region,
+                };
                 using var process = new SuiteProcess();
                 if (parsed.GetValue(withParent)) { ParentProcess.Watch(process.Stop); }
                 if (parsed.GetValue(withInput)) { StopSignals.WatchInput(process.Stop); }

@@ -73,6 +73,8 @@ public sealed class SeedFileTests : IDisposable
     [InlineData("id;price\na;4,50", 2, "ambiguous")]
     [InlineData("id;price\na;1.200", 2, "ambiguous")]
     [InlineData("id,price\na,1\nb,n/a", 3, "ambiguous")]
+    [InlineData("id,price\na,1\nb,#DIV/0!\nc,2", 3, "ambiguous")]
+    [InlineData("id,name,price\na,b,1\nTotal,,1", 3, "totals")]
     [InlineData("id,price\na,4,50", 2, "2 cells")]
     [InlineData("id,note\na,\"two\nlines\"\nb,\"open", 4, "never closed")]
     [InlineData("sku,price\na,1", 1, "the key 'id'")]

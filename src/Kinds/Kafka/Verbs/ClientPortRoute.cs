@@ -6,7 +6,7 @@ using Quorate.Settings;
 
 namespace Quorate.Kafka.Verbs;
 
-/// <summary>Reaches the keyspace <c>kafka</c> through the client port, so that one address serves all commands.</summary>
+/// <summary>Reaches the keyspace <c>kafka</c> through the client port, as all other commands do.</summary>
 /// <param name="urls">The client URLs.</param>
 /// <param name="access">The login and the TLS settings.</param>
 /// <param name="timeout">The time for one RPC.</param>

@@ -7,7 +7,7 @@ namespace Quorate.DynamoDb.Door.Seeding;
 
 /// <summary>
 /// Reads items from CSV. A column has the type that its header or the table's keys give it, or else the type that all
-/// its cells have. A column that might be numbers in a local notation is an error.
+/// its cells have. A column that is mostly numbers, or has numbers in a local notation, is an error.
 /// </summary>
 /// <param name="table">The table.</param>
 /// <param name="file">The file's text.</param>
@@ -41,6 +41,12 @@ internal sealed partial class ItemCsv(TableDefinition table, SeedNode file)
             }
 
             if (cells.SequenceEqual(header.Cells)) { throw At(line).Error("the header is repeated; remove this row"); }
+        }
+
+        if (rows is [_, .., (long last, [var label, .. var sums])] && sums.Contains("")
+            && label.ToUpperInvariant() is "TOTAL" or "SUM")
+        {
+            throw At(last).Error("this looks like a row of totals; remove it");
         }
 
         (int Place, string Name, string Type)[] columns =
@@ -106,12 +112,12 @@ internal sealed partial class ItemCsv(TableDefinition table, SeedNode file)
     {
         if (cells.All(static one => bool.TryParse(one.Text, out _))) { return "BOOL"; }
         if (cells.All(static one => TypedJson().IsMatch(one.Text))) { return Document; }
-        if (!cells.All(static one => IsNumber(one.Text) || LocalNumber().IsMatch(one.Text)
-                || Absent().IsMatch(one.Text))
-            || !cells.Any(static one => one.Text.Any(char.IsAsciiDigit)))
-        {
-            return "S";
-        }
+
+        // Codes such as 01234 are strings. Otherwise one damaged cell must not turn a column of numbers into strings.
+        int numbers = cells.Count(static one => IsNumber(one.Text) || LocalNumber().IsMatch(one.Text));
+        int absent = cells.Count(static one => Absent().IsMatch(one.Text));
+        bool hasCodes = cells.Any(static one => one.Text is ['0', _, ..] && one.Text.All(char.IsAsciiDigit));
+        if (hasCodes || numbers == 0 || 2 * numbers < cells.Length - absent) { return "S"; }
 
         // Where semicolons separate the cells, a point may separate thousands.
         (long line, string? unclear) = cells.FirstOrDefault(

@@ -65,7 +65,11 @@ internal sealed class ItemFiles(TableDefinition table, ISeedSource source)
     {
         ".CSV" or ".TSV" => new ItemCsv(table, source.LoadText(path)).Items(),
         ".ION" => throw path.Error("Amazon Ion is not supported. Export the table as DynamoDB JSON"),
-        _ => source.Load(path).SelectMany(Unwrap),
+
+        // An export has an empty file for each empty partition.
+        _ => source.Load(path) is var all && (all.Count > 0 || path.Text.EndsWith(".gz", StringComparison.Ordinal))
+            ? all.SelectMany(Unwrap)
+            : throw path.Error($"{path.FullPath} is empty"),
     };
 
     private IEnumerable<SeedNode> Unwrap(SeedNode value)

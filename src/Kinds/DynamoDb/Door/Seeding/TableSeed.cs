@@ -78,9 +78,12 @@ internal static class TableSeed
                 : new JsonObject { ["ProjectionType"] = index["projection"]?.Text ?? "ALL" },
         };
 
-        JsonArray Keys(SeedNode owner) => owner["sortKey"] is { } sort
-            ? new(Key(owner["partitionKey"]!, "HASH"), Key(sort, "RANGE"))
-            : new(Key(owner["partitionKey"]!, "HASH"));
+        JsonArray Keys(SeedNode owner) =>
+            new([.. Parts(owner["partitionKey"], "HASH"), .. Parts(owner["sortKey"], "RANGE")]);
+
+        IEnumerable<JsonNode> Parts(SeedNode? key, string role) => key is null ? []
+            : key.Kind == JsonValueKind.Array ? key.Items.Select(one => Key(one, role))
+            : [Key(key, role)];
 
         JsonObject Key(SeedNode key, string role)
         {

@@ -107,6 +107,10 @@ internal static class TopicCalls
             .ConfigureAwait(false);
     }
 
+    private static sbyte OwnerOf(string? topic) => (sbyte)(topic is null ? SettingOwner.Broker : SettingOwner.Topic);
+
+    private static string SubjectOf(string? topic) => topic is null ? "the broker" : $"topic {topic}";
+
     private static Task<Dictionary<StreamPartition, T>> ListOffsetsAsync<T>(
         this KafkaClient client, IReadOnlyCollection<StreamPartition> partitions, long time, short version,
         bool allowsRefusals, Func<ListOffsetsResponse.Partition, T> convert, CancellationToken stop)
@@ -154,15 +158,15 @@ internal static class TopicCalls
                 select (new StreamPartition(topic.Name, partition.Index), partition.Bytes)).ToDictionary(),
             stop);
 
-    /// <summary>Returns all settings of a topic, ordered by name.</summary>
+    /// <summary>Returns all settings of a topic, ordered by name. Null means the broker.</summary>
     public static Task<List<StreamSetting>> SettingsAsync(
-        this KafkaClient client, string topic, CancellationToken stop) => client.AskAsync(
-        new DescribeConfigsRequest { Resources = [new() { Type = (sbyte)SettingOwner.Topic, Name = topic }] },
+        this KafkaClient client, string? topic, CancellationToken stop) => client.AskAsync(
+        new DescribeConfigsRequest { Resources = [new() { Type = OwnerOf(topic), Name = topic ?? "" }] },
         version: 1,
         response =>
         {
             DescribeConfigsResponse.Result result = Only(response.Results);
-            KafkaClient.Demand(result.Error, $"topic {topic}", result.ErrorMessage);
+            KafkaClient.Demand(result.Error, SubjectOf(topic), result.ErrorMessage);
             return result.Configs.Select(static config => new StreamSetting(
                 config.Name, config.Value ?? "", config.Source != (sbyte)SettingSource.Topic)).ToList();
         },
@@ -184,21 +188,21 @@ internal static class TopicCalls
         }
     }
 
-    /// <summary>Changes some settings of a topic, and leaves the others as they are.</summary>
+    /// <summary>Changes some settings of a topic, and leaves the others. Null means the broker.</summary>
     public static Task ChangeSettingsAsync(
-        this KafkaClient client, string topic, IEnumerable<StreamSetting> settings, CancellationToken stop)
+        this KafkaClient client, string? topic, IEnumerable<StreamSetting> settings, CancellationToken stop)
     {
         var configs = new List<IncrementalAlterConfigsRequest.Config>();
         foreach ((string name, string value, _) in settings) { configs.Add(new() { Name = name, Value = value }); }
         return client.AskAsync(
             new IncrementalAlterConfigsRequest
             {
-                Resources = [new() { Type = (sbyte)SettingOwner.Topic, Name = topic, Configs = configs }],
+                Resources = [new() { Type = OwnerOf(topic), Name = topic ?? "", Configs = configs }],
             },
             version: 0,
             response =>
             {
-                KafkaClient.Demand(Only(response.Results).Error, $"topic {topic}", response.Results[0].ErrorMessage);
+                KafkaClient.Demand(Only(response.Results).Error, SubjectOf(topic), response.Results[0].ErrorMessage);
                 return true;
             },
             stop);

@@ -9,13 +9,64 @@ using Quorate.Kafka.Machine.Topics;
 
 namespace Quorate.Kafka.Door.Seeding;
 
-/// <summary>Reads the Kafka topics of a seed file.</summary>
+/// <summary>Reads the Kafka topics and broker settings of a seed file.</summary>
 internal static class TopicSeed
 {
-    public static void Read(SeedNode section, KeyspaceSeed seed) =>
-        seed.Each(section.List("topics"), entry => seed.Add(Declare(entry)));
+    public static void Read(SeedNode section, KeyspaceSeed seed)
+    {
+        SeedStep? broker = section["configs"] is { Fields: [_, ..] } ? seed.Add(Configure(section)) : null;
+        seed.Each(section.List("topics"), entry => seed.Add(Declare(entry, broker)));
+    }
 
-    private static SeedStep Declare(SeedNode entry)
+    private static SeedStep Configure(SeedNode section)
+    {
+        List<(string Name, string Value)> configs = ConfigsOf(section, isBroker: true);
+        return new(section["configs"]!, "settings", "of the broker")
+        {
+            Settings = section["configs"]!.ToText(),
+            Inspect = async link =>
+            {
+                SeedState state = SeedState.Same;
+                await UseAsync(link, async client =>
+                {
+                    state = await CompareAsync(client, topic: null, configs, state, link.Stop).ConfigureAwait(false);
+                    state = state with
+                    {
+                        MayDelete = state.MayDelete
+                            && (await client.TopicsAsync(link.Stop).ConfigureAwait(false)).Count > 0,
+                    };
+                }).ConfigureAwait(false);
+                return state;
+            },
+            Create = link => ChangeAsync(link, topic: null, configs),
+            Update = link => ChangeAsync(link, topic: null, configs),
+        };
+    }
+
+    private static List<(string Name, string Value)> ConfigsOf(SeedNode owner, bool isBroker) =>
+    [
+        .. owner.Map("configs").Select(one =>
+            SettingRequests.ObjectionTo(isBroker ? BrokerSettings.All : TopicSettings.All, one.Name, one.Value.Text)
+                is { } reason
+                ? throw one.Value.Error(reason)
+                : (one.Name, one.Value.Text)),
+    ];
+
+    private static Task<bool> ChangeAsync(SeedLink link, string? topic, List<(string Name, string Value)> configs) =>
+        UseAsync(link, client => client.ChangeSettingsAsync(
+            topic, configs.Select(static one => new StreamSetting(one.Name, one.Value, false)), link.Stop));
+
+    private static async Task<SeedState> CompareAsync(
+        KafkaClient client, string? topic, List<(string Name, string Value)> configs, SeedState state,
+        CancellationToken stop)
+    {
+        List<StreamSetting> actual = await client.SettingsAsync(topic, stop).ConfigureAwait(false);
+        return configs.Aggregate(state, (sum, one) => sum.Compare(
+            one.Name, actual.Find(setting => setting.Name == one.Name)?.Value, one.Value,
+            mayDelete: one.Name.Split('.').Any(static word => word is "retention" or "cleanup" or "compaction")));
+    }
+
+    private static SeedStep Declare(SeedNode entry, SeedStep? broker)
     {
         (string name, int? partitions) = (entry.Name, entry["partitions"]?.Number);
         if (CreateTopic.Objection(EmptyStore.Instance, name, partitions ?? 1) is not StreamError.None and var error)
@@ -23,15 +74,10 @@ internal static class TopicSeed
             throw entry.Error($"the topic '{name}' is invalid or reserved. {Objection.Of(error).Reason}");
         }
 
-        List<(string Name, string Value)> configs = [];
-        foreach ((string key, SeedNode value) in entry.Map("configs"))
-        {
-            string? reason = SettingRequests.ObjectionTo(TopicSettings.All, key, value.Text);
-            configs.Add(reason is null ? (key, value.Text) : throw value.Error(reason));
-        }
-
+        List<(string Name, string Value)> configs = ConfigsOf(entry, isBroker: false);
         return new(entry, "topic", name)
         {
+            After = broker,
             Settings = $"{partitions} {entry["configs"]?.ToText()}",
             Inspect = async link =>
             {
@@ -41,8 +87,7 @@ internal static class TopicSeed
                 return state;
             },
             Create = link => UseAsync(link, client => client.CreateTopicAsync(name, partitions, configs, link.Stop)),
-            Update = link => UseAsync(link, client => client.ChangeSettingsAsync(
-                name, configs.Select(static one => new StreamSetting(one.Name, one.Value, false)), link.Stop)),
+            Update = link => ChangeAsync(link, name, configs),
         };
 
         async Task<SeedState> InspectAsync(KafkaClient client, SeedLink link)
@@ -57,10 +102,7 @@ internal static class TopicSeed
             // More partitions would move keys to other partitions.
             SeedState state = SeedState.Same.Compare(
                 "partitions", $"{count}", partitions is null ? null : $"{partitions}", isFixed: true);
-            List<StreamSetting> actual = await client.SettingsAsync(name, link.Stop).ConfigureAwait(false);
-            return configs.Aggregate(state, (sum, one) => sum.Compare(
-                one.Name, actual.Find(setting => setting.Name == one.Name)?.Value, one.Value,
-                mayDelete: one.Name.Split('.').Any(static word => word is "retention" or "cleanup" or "compaction")));
+            return await CompareAsync(client, name, configs, state, link.Stop).ConfigureAwait(false);
         }
     }
 
