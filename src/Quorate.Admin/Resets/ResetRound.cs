@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Quorate.Core;
 using Quorate.Node;
-using Quorate.Replication;
 using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 

@@ -210,7 +210,7 @@ public sealed class ResetTests(ResetTests.Seeded seeded) : IClassFixture<ResetTe
                 + $"'Item':{{'id':{{'S':'{round}'}}}}}}}}]}}");
             using var body = new ByteArrayContent(seeded.Large);
             (await _http.PutAsync(new Uri(bucket, "added"), body, Stop)).EnsureSuccessStatusCode().Dispose();
-            string version = Regex.Match(before, "large</Key><VersionId>(\\w+)").Groups[1].Value;
+            string version = Regex.Match(before, "<VersionId>([^<]+)").Groups[1].Value;
             (await _http.DeleteAsync(new Uri(bucket, $"large?versionId={version}"), Stop)).EnsureSuccessStatusCode();
 
             await _cluster.ResetAsync(Stop);
@@ -269,7 +269,8 @@ public sealed class ResetTests(ResetTests.Seeded seeded) : IClassFixture<ResetTe
         };
         using IAdminClient admin =
             new AdminClientBuilder(new AdminClientConfig { BootstrapServers = _cluster.KafkaServers }).Build();
-        using IProducer<Null, string> producer = new DependentProducerBuilder<Null, string>(admin.Handle).Build();
+        using IProducer<Null, string> producer =
+            new ProducerBuilder<Null, string>(new ProducerConfig { BootstrapServers = _cluster.KafkaServers }).Build();
         await producer.ProduceAsync("orphan", new() { Value = "old" }, Stop);
         using (IConsumer<Null, string> consumer = new ConsumerBuilder<Null, string>(config).Build())
         {
