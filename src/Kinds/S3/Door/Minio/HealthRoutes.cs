@@ -7,7 +7,6 @@ namespace Quorate.S3.Door.Minio;
 internal static class HealthRoutes
 {
     private const string Live = "health/live";
-    private const string Json = "application/json";
     private const string LocalStack = "_localstack"; // No bucket can have this name.
 
     /// <summary>True for a health check. These are never signed, so a bucket named minio keeps its objects.</summary>
@@ -34,9 +33,12 @@ internal static class HealthRoutes
             }
         }
 
-        byte[]? json = exchange.Bucket == LocalStack ? Encoding.UTF8.GetBytes(Report(exchange.Key, isAwsPort)) : null;
-        await (json is null ? exchange.Response.SendAsync(200) : exchange.Response.SendAsync(200, json, Json))
-            .ConfigureAwait(false);
+        if (exchange.Bucket != LocalStack) { await exchange.Response.SendAsync(200).ConfigureAwait(false); }
+        else
+        {
+            byte[] json = Encoding.UTF8.GetBytes(Report(exchange.Key, isAwsPort));
+            await exchange.Response.SendAsync(200, json, "application/json").ConfigureAwait(false);
+        }
     }
 
     // The seed takes the place of init scripts, and a member is ready only after it.
