@@ -81,8 +81,8 @@ internal abstract class DoorKind
     /// <summary>A shell command that writes something through a local port. <c>dev</c> prints it.</summary>
     public abstract string Example(int port);
 
-    /// <summary>The variable that gives a test suite the address HOST:PORT. Default: null, it needs none.</summary>
-    public virtual (string Name, string Value)? VariableOf(string address) => null;
+    /// <summary>The variables that give a test suite the address HOST:PORT. Default: it needs none.</summary>
+    public virtual (string Name, string Value)[] VariablesOf(string address) => [];
 
     /// <summary>
     /// A shell command that uses a TLS port as root, for <c>init</c>. It may read the variables of the command line,
@@ -143,6 +143,9 @@ internal sealed record DoorContext(
 
     /// <summary>The value of <c>--host-whitelist</c>, for a protocol that browsers can speak.</summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
+
+    /// <summary>The names of all services at the shared AWS port.</summary>
+    public ImmutableArray<string> AwsServices { get; init; } = [];
 
     /// <summary>Sends events to keyspaces of other kinds. Default: null, the door runs without them.</summary>
     public IEventRelay? Relay { get; init; }

@@ -15,6 +15,6 @@ internal interface ISeedSource
     /// <summary>Returns the content of the file that a value names, as a string on that file's first line.</summary>
     SeedNode LoadText(SeedNode path);
 
-    /// <summary>Checks, once all is read, that another keyspace has the definition to which a value refers.</summary>
-    void Expect(string keyspace, string type, SeedNode name);
+    /// <summary>Checks, once all is read, that the file declares a destination of events in a service.</summary>
+    void Expect(string service, string type, SeedNode name);
 }

@@ -163,6 +163,7 @@ internal static class DoorTable
         {
             ValuesOf = setting => start.Settings.Door.OfKinds.GetValueOrDefault(setting.Flag, [setting.Default]),
             AllowedHosts = start.Settings.Door.HostWhitelist,
+            AwsServices = [.. Kinds.All.SelectMany(static one => one.AwsServices).Select(static one => one.Name)],
         };
     }
 }

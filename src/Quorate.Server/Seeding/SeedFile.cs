@@ -87,7 +87,8 @@ internal sealed class SeedFile : ISeedSource
     public SeedNode LoadText(SeedNode path) => SeedText.ReadPlain(Existing(path));
 
     /// <inheritdoc/>
-    public void Expect(string keyspace, string type, SeedNode name) => _expected.Add((keyspace, type, name));
+    public void Expect(string service, string type, SeedNode name) => _expected.Add(
+        (DoorTable.Kinds.All.First(kind => kind.Sinks.Any(sink => sink.Service == service)).Name, type, name));
 
     private static bool IsOfRegion(char letter) => letter is (>= 'a' and <= 'z') or (>= '0' and <= '9') or '-';
 

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Doors;
 using Quorate.Doors.Kinds;
-using Quorate.Kafka.Verbs;
 using Quorate.Lab.Processes;
 using Quorate.Seeding;
 
@@ -20,10 +19,9 @@ internal sealed class SuiteVariables
         Set(string.Join(',', members.Select(one => UrlOf(one.Client))), "QUORATE_ENDPOINTS", "ETCDCTL_ENDPOINTS");
         foreach ((DoorKind kind, int port) in DoorTable.Kinds.All.Zip(first.Kinds))
         {
-            if (kind.VariableOf(addresses.Advertised(port)) is var (name, value)) { Set(value, name); }
+            foreach ((string name, string value) in kind.VariablesOf(addresses.Advertised(port))) { Set(value, name); }
         }
 
-        Set($"kafka://{_values["KAFKA_BOOTSTRAP_SERVERS"]}", StreamOptions.Variable);
         Set(UrlOf(first.Registry), "SCHEMA_REGISTRY_URL");
         Set(UrlOf(first.Aws), "AWS_ENDPOINT_URL");
         Set("test", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY");

@@ -20,6 +20,9 @@ namespace Quorate.Kafka.Door;
 /// <summary>Describes the Kafka protocol to a server.</summary>
 internal sealed class KafkaDoorKind : DoorKind
 {
+    /// <summary>The variable that names Kafka ports to the <c>stream</c> commands.</summary>
+    public const string EndpointsVariable = "QUORATE_KAFKA_ENDPOINTS";
+
     /// <summary>The scheme of its ports.</summary>
     public static readonly UrlScheme Scheme = new("kafka", "kafkas", 9092);
 
@@ -76,7 +79,8 @@ internal sealed class KafkaDoorKind : DoorKind
 
     public override string Example(int port) => $"echo hello | kcat -P -b 127.0.0.1:{port} -t greetings";
 
-    public override (string Name, string Value)? VariableOf(string address) => ("KAFKA_BOOTSTRAP_SERVERS", address);
+    public override (string Name, string Value)[] VariablesOf(string address) =>
+        [("KAFKA_BOOTSTRAP_SERVERS", address), (EndpointsVariable, $"kafka://{address}")];
 
     public override string SecureExample(Uri url) =>
         $"echo \"sasl.password=$QUORATE_PASSWORD\" | kcat -F /dev/stdin -L -b {url.Authority} -X sasl.username=root "

@@ -23,7 +23,7 @@ internal sealed record StreamRun(ParseResult Parsed, StreamClient Client, bool I
 internal static class StreamOptions
 {
     /// <summary>The variable that names Kafka ports.</summary>
-    public const string Variable = "QUORATE_KAFKA_ENDPOINTS";
+    public const string Variable = KafkaDoorKind.EndpointsVariable;
 
     private const string Default = "kafka://127.0.0.1:9092";
 

@@ -68,7 +68,7 @@ internal sealed class RedisDoorKind : DoorKind
 
     public override string Example(int port) => $"redis-cli -p {port} set greeting hello";
 
-    public override (string Name, string Value)? VariableOf(string address) => ("REDIS_URL", $"redis://{address}");
+    public override (string Name, string Value)[] VariablesOf(string address) => [("REDIS_URL", $"redis://{address}")];
 
     public override string SecureExample(Uri url) =>
         $"REDISCLI_AUTH=\"$QUORATE_PASSWORD\" redis-cli -h {url.IdnHost} -p {url.Port} --tls "

@@ -70,6 +70,7 @@ internal sealed class S3DoorKind : DoorKind
             MakeKeyspaces = context.MakeKeyspaces,
             Domains = context.ValuesOf(Domain),
             AllowedHosts = context.AllowedHosts,
+            AwsServices = context.AwsServices,
             Relay = context.Relay,
         });
         Chunks = new BackupDoor(context.Node, _server.Chunks, _server.Upkeep);

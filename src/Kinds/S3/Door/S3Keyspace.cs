@@ -35,6 +35,9 @@ internal sealed class S3Keyspace(
     /// <summary>The host names that unencrypted requests may use. Empty, or with <c>*</c>, it allows all.</summary>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
 
+    /// <summary>The names of all services at the shared AWS port.</summary>
+    public ImmutableArray<string> AwsServices { get; init; } = [];
+
     /// <summary>Reaches the destinations of event notifications. Without it, no bucket can get rules.</summary>
     public IEventRelay? Relay { get; init; }
 

@@ -30,6 +30,9 @@ internal sealed record S3ServerOptions : ConnectionDoorOptions
     /// <inheritdoc cref="S3Keyspace.AllowedHosts"/>
     public ImmutableArray<string> AllowedHosts { get; init; } = [];
 
+    /// <summary>The names of all services at the shared AWS port.</summary>
+    public ImmutableArray<string> AwsServices { get; init; } = [];
+
     /// <inheritdoc cref="S3Keyspace.Relay"/>
     public IEventRelay? Relay { get; init; }
 }
@@ -120,6 +123,7 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor, ISafety
         Limits = _options.Limits,
         Domains = _options.Domains,
         AllowedHosts = _options.AllowedHosts,
+        AwsServices = _options.AwsServices,
         Relay = _options.Relay,
         Upkeep = Upkeep,
     };

@@ -78,7 +78,7 @@ internal sealed class AmqpDoorKind : DoorKind
 
     public override string Example(int port) => $"amqp-declare-queue -u amqp://127.0.0.1:{port} -d -q greetings";
 
-    public override (string Name, string Value)? VariableOf(string address) => ("AMQP_URL", $"amqp://{address}");
+    public override (string Name, string Value)[] VariablesOf(string address) => [("AMQP_URL", $"amqp://{address}")];
 
     public override string SecureExample(Uri url) => AwsExample("sqs", "list-queues", url);
 }

@@ -36,17 +36,17 @@ internal static class HealthRoutes
         if (exchange.Bucket != LocalStack) { await exchange.Response.SendAsync(200).ConfigureAwait(false); }
         else
         {
-            byte[] json = Encoding.UTF8.GetBytes(Report(exchange.Key, isAwsPort));
+            byte[] json = Encoding.UTF8.GetBytes(Report(exchange, isAwsPort));
             await exchange.Response.SendAsync(200, json, "application/json").ConfigureAwait(false);
         }
     }
 
     // The seed takes the place of init scripts, and a member is ready only after it.
-    private static string Report(string check, bool isAwsPort)
+    private static string Report(S3Exchange exchange, bool isAwsPort)
     {
-        string[] services = isAwsPort ? ["dynamodb", "dynamodbstreams", "s3", "sns", "sqs", "sts"] : ["s3"];
+        string[] services = isAwsPort ? [.. exchange.Keyspace.AwsServices] : ["s3"];
         string states = string.Join(", ", services.Select(static name => $"\"{name}\": \"running\""));
-        return check switch
+        return exchange.Key switch
         {
             "health" => $"{{\"services\": {{{states}}}, \"edition\": \"quorate\"}}",
             "init" => """{"completed": {"BOOT": true, "START": true, "READY": true}, "scripts": []}""",

@@ -17,11 +17,6 @@ namespace Quorate.S3.Door.Seeding;
 /// <param name="entry">The bucket.</param>
 internal sealed class BucketSettingSeed(KeyspaceSeed seed, SeedNode entry)
 {
-    private static readonly (string Field, string Service, string Keyspace, string Type)[] Destinations =
-    [
-        ("queue", "sqs", "amqp", "queue"), ("topic", "sns", "amqp", "topic"), ("kafkaTopic", "kafka", "kafka", "topic"),
-    ];
-
     /// <summary>Adds the steps, and returns the one that the bucket's objects need.</summary>
     public SeedStep AddAfter(SeedStep bucket)
     {
@@ -52,6 +47,14 @@ internal sealed class BucketSettingSeed(KeyspaceSeed seed, SeedNode entry)
     private static string Element(string name, string content) => name.Length > 0 && name.All(char.IsAsciiLetter)
         ? $"<{name}>{content}</{name}>"
         : throw XmlInput.Malformed($"There is no field '{name}'.");
+
+    // The field for the topics of another service begins with that service's name.
+    private static string? ServiceOf(string field) => field switch
+    {
+        "queue" => "sqs",
+        "topic" => "sns",
+        _ => field.EndsWith("Topic", StringComparison.Ordinal) ? field[..^"Topic".Length] : null,
+    };
 
     private static XmlInput Parse(string xml) => XmlInput.Parse(Encoding.UTF8.GetBytes(xml));
 
@@ -125,20 +128,21 @@ internal sealed class BucketSettingSeed(KeyspaceSeed seed, SeedNode entry)
         (XmlOutput request, XmlOutput response) = (new(NotificationXml.Root), new(NotificationXml.Root));
         foreach (SeedNode rule in rules.Items)
         {
-            if (Array.FindAll(Destinations, one => rule[one.Field] is not null) is not [var to])
+            if (rule.Fields.Where(static one => ServiceOf(one.Name) is not null).ToArray()
+                is not [(string field, SeedNode name)])
             {
                 throw rule.Error("a notification needs exactly one of 'queue', 'topic' and 'kafkaTopic'");
             }
 
-            (SeedNode name, string element) = (rule[to.Field]!, to.Field == "queue" ? "Queue" : "Topic");
-            if (to.Service != "kafka" && name.Text.EndsWith(".fifo", StringComparison.Ordinal))
+            (string service, string element) = (ServiceOf(field)!, field == "queue" ? "Queue" : "Topic");
+            if (field is "queue" or "topic" && name.Text.EndsWith(".fifo", StringComparison.Ordinal))
             {
-                throw name.Error($"as in Amazon S3, a FIFO {to.Type} cannot receive notifications");
+                throw name.Error($"as in Amazon S3, a FIFO {field} cannot receive notifications");
             }
 
-            seed.Source.Expect(to.Keyspace, to.Type, name);
+            seed.Source.Expect(service, field == "queue" ? field : "topic", name);
             request.Open($"{element}Configuration").Add("Id", rule["id"]?.Text)
-                .Add(element, $"arn:aws:{to.Service}:{seed.Source.Region}:000000000000:{name.Text}");
+                .Add(element, $"arn:aws:{service}:{seed.Source.Region}:000000000000:{name.Text}");
             IEnumerable<string> events = rule["events"]?.Items.Select(static one => one.Text) ?? ["s3:ObjectCreated:*"];
             foreach (string one in events) { request.Add("Event", one); }
             request.Open("Filter").Open("S3Key");
