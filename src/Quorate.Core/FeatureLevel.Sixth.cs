@@ -30,6 +30,14 @@ public static partial class FeatureLevel
     /// <summary>An object from a multipart upload that names no checksum has CRC64NVME.</summary>
     public const int DefaultChecksums = SixthRelease;
 
+    // Resets.
+
+    /// <summary>A reset can roll back to a savepoint, and knows which consumers are still connected.</summary>
+    public const int Savepoints = SixthRelease;
+
+    /// <summary>After a reset, a queue of the seed has only the seed's bindings.</summary>
+    public const int SeededBindings = SixthRelease;
+
     // Queues and Kafka.
 
     /// <summary>A consumer of <c>/v1/messages</c> receives each redelivered message in a separate batch.</summary>

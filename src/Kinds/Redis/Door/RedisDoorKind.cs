@@ -60,11 +60,15 @@ internal sealed class RedisDoorKind : DoorKind
     public override string HowToRequireLogin(string keyspace) =>
         "'CONFIG SET requirepass PASSWORD' at its Redis port, and give every 'nopass' user a password";
 
-    public override void ReadSeed(SeedNode sections, KeyspaceSeed seed) => KeySeed.Read(sections[Name]!, seed);
+    public override void ReadSeed(SeedNode sections, KeyspaceSeed seed)
+    {
+        KeySeed.Read(sections[Name]!, seed);
+        ServerSeed.Read(sections[Name]!, seed);
+    }
 
     public override string Example(int port) => $"redis-cli -p {port} set greeting hello";
 
-    public override (string Name, string Value)? VariableOf(string address) => ("REDIS_URL", $"redis://{address}");
+    public override (string Name, string Value)[] VariablesOf(string address) => [("REDIS_URL", $"redis://{address}")];
 
     public override string SecureExample(Uri url) =>
         $"REDISCLI_AUTH=\"$QUORATE_PASSWORD\" redis-cli -h {url.IdnHost} -p {url.Port} --tls "
