@@ -63,7 +63,7 @@ internal sealed class ResetRound(
 
         while (!node.Keyspaces.IsDeleted(shard))
         {
-            command = command with { LockId = node.Keyspaces.LockId };
+            command = command with { LockId = node.Keyspaces.LockVersion };
             ReadOnlyMemory<byte> reply =
                 await ResetCalls.ProposeAsync(node, shard, command, stop).ConfigureAwait(false);
             if (reply.Span is [(byte)ResetStatus.Done, .. var rest])
