@@ -59,7 +59,7 @@ internal static class ResetCalls
     public static async Task<ILookup<string, string>> ClientsAsync(
         INodeClient node, ResetTarget target, CancellationToken stop)
     {
-        using CancellationTokenSource limit = node.Time.Limit(MaxSilence, stop);
+        using CancellationTokenSource limit = node.Time.CreateTimeout(MaxSilence, stop);
         Task<ProposeResult>[] questions = [.. AskAll(node, node.ConnectedPeers(), Clients, limit.Token)];
         Task answers = Task.WhenAll(questions);
         await answers.WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

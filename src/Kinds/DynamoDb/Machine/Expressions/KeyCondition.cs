@@ -20,7 +20,7 @@ public sealed record KeyCondition(AttributeValue Partition, SortCondition? Sort)
     public static KeyCondition Read(ref ByteReader from)
     {
         var partition = AttributeValue.Read(ref from);
-        int flags = from.Count(HasSort | HasFurther);
+        int flags = from.ReadCount(HasSort | HasFurther);
         var key = new KeyCondition(partition, (flags & HasSort) == 0 ? null : SortCondition.Read(ref from));
         if ((flags & HasFurther) == 0) { return key; }
         key = key with { Further = from.List(2 * KeySchema.MaxAttributes, AttributeValue.Read) };

@@ -76,7 +76,7 @@ public sealed record KeySchema(ImmutableArray<KeyElement> Partitions, ImmutableA
     internal static KeySchema Read(ref ByteReader from)
     {
         var first = KeyElement.Read(ref from);
-        int format = from.Count(CompositeFormat);
+        int format = from.ReadCount(CompositeFormat);
         if (format != CompositeFormat) { return new(first, format == 0 ? null : KeyElement.Read(ref from)); }
         var key = new KeySchema(
             [first, .. from.List(MaxAttributes - 1, KeyElement.Read)], from.List(MaxAttributes, KeyElement.Read));
