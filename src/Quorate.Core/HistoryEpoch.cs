@@ -72,8 +72,10 @@ public readonly record struct HistoryEpoch(long Milliseconds)
     /// backed up.
     /// </param>
     public HistoryEpoch Next(long now, long clock = 0, long after = 0) =>
-        new(Math.Clamp(Math.Max(now, Math.Max(MinUnixTimeAt(clock), after) + 1000), MinMilliseconds,
-            MaxMilliseconds)) { Clock = clock };
+        new(Math.Clamp(Math.Max(now, Math.Max(MinUnixTimeAt(clock), after) + 1000), MinMilliseconds, MaxMilliseconds))
+        {
+            Clock = clock,
+        };
 
     /// <summary>Writes the epoch's row.</summary>
     public void Write(IStoreWriter store) => WriteRecord(store, Milliseconds, Clock);

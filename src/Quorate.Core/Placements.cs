@@ -395,8 +395,11 @@ public sealed class PlacementTable
     private ShardPlacements RemoveStandbyReplicas(ShardPlacements shard)
     {
         return shard.Desired.Any(IsStandbyReplica) || shard.Members.Any(IsStandbyReplica)
-            ? shard with { Desired = shard.Desired.RemoveAll(IsStandbyReplica),
-                Members = shard.Members.RemoveAll(IsStandbyReplica) }
+            ? shard with
+            {
+                Desired = shard.Desired.RemoveAll(IsStandbyReplica),
+                Members = shard.Members.RemoveAll(IsStandbyReplica),
+            }
             : shard;
 
         bool IsStandbyReplica(Placement replica) => replica.Role == ReplicaRole.Learner && IsStandby(replica.Node);

@@ -86,8 +86,12 @@ internal static class TextFileDecoder
     {
         if (DetectBom(file) is not { } bomEncoding)
         {
-            return file.Span switch { [not 0, 0, ..] => Utf16LittleEndian, [0, not 0, ..] => Utf16BigEndian,
-                _ => Utf8 };
+            return file.Span switch
+            {
+                [not 0, 0, ..] => Utf16LittleEndian,
+                [0, not 0, ..] => Utf16BigEndian,
+                _ => Utf8,
+            };
         }
 
         file = file[bomEncoding.Preamble.Length..];

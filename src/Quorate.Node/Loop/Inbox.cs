@@ -90,8 +90,13 @@ internal sealed class Inbox(int maxRequests, long maxRequestBytes)
     /// </summary>
     public bool ShouldContinueInline
     {
-        get { lock (_gate) { return !_mustPause
-            && (_count is 1 or 2 || (_count > 0 && DoorThread.AllowsInlineWork)); } }
+        get
+        {
+            lock (_gate)
+            {
+                return !_mustPause && (_count is 1 or 2 || (_count > 0 && DoorThread.AllowsInlineWork));
+            }
+        }
     }
 
     /// <summary>

@@ -170,7 +170,8 @@ internal sealed class PlacementReconciler(NodeCore node)
     {
         _isReadingMap = true;
         mapReplica.Read(new CallbackRead(isDone =>
-            (_isReadingMap, _isMapConfirmed) = (false, _isMapConfirmed || isDone)) { Shard = mapReplica.Shard });
+            (_isReadingMap, _isMapConfirmed) = (false, _isMapConfirmed || isDone))
+        { Shard = mapReplica.Shard });
     }
 
     // A member that was reachable when the plan was made may have failed since, so the quorum is checked again.

@@ -260,17 +260,17 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
             if (member.Node != node.Config.Node && member.Node != NodeId.None) { PeerFrame.AddLoad(node.FrameTo(member.Node), load); }
         }
 
-        ReplicaLoad LoadOf(
-            Replica replica, ShardStatus status) => new(status.Shard, status.DiskBytes, status.Role == Role.Leader)
-        {
-            WriteRate = reportsAll ? _writeRates.Update(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0,
-            DeadBytes = node.Level >= FeatureLevel.DeadByteReports ? status.DeadBytes : 0,
-            Volume = replica.Volume?.Size,
-            IsPinned = BalancesLeaders && replica.LeadershipTransfers.IsPinned,
-            IsUnreadyToLead = BalancesLeaders && !IsReadyToLead(replica, status),
-            UnreachablePeers = BalancesLeaders ? status.Members.Count(member => !HasRecentContact(member.Node)) : 0,
-            RecentRate = BalancesLeaders ? _writeRates.RecentRateOf(replica.Shard) : 0,
-        };
+        ReplicaLoad LoadOf(Replica replica, ShardStatus status) =>
+            new(status.Shard, status.DiskBytes, status.Role == Role.Leader)
+            {
+                WriteRate = reportsAll ? _writeRates.Update(replica.Shard, replica.AppliedBytes, node.Milliseconds) : 0,
+                DeadBytes = node.Level >= FeatureLevel.DeadByteReports ? status.DeadBytes : 0,
+                Volume = replica.Volume?.Size,
+                IsPinned = BalancesLeaders && replica.LeadershipTransfers.IsPinned,
+                IsUnreadyToLead = BalancesLeaders && !IsReadyToLead(replica, status),
+                UnreachablePeers = BalancesLeaders ? status.Members.Count(member => !HasRecentContact(member.Node)) : 0,
+                RecentRate = BalancesLeaders ? _writeRates.RecentRateOf(replica.Shard) : 0,
+            };
     }
 
     // A member that has just started may not have opened its ports, or may be about to crash again.

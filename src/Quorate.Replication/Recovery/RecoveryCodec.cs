@@ -141,15 +141,15 @@ internal static class RecoveryCodec
         writer.VarUInt(shard.Awaited.DeniedAt.Value);
     }
 
-    private static RegionShard ReadRegionShard(
-        ref ByteReader from) => new(new(from.VarUInt()), from.ReadCount(MaxItems))
-    {
-        Applied = new(from.VarUInt()),
-        IsVerified = from.Bool(),
-        LastUnchecked = new(from.VarUInt()),
-        Learners = ReadPlaces(ref from),
-        Awaited = (new(from.VarUInt()), new(from.VarUInt())),
-    };
+    private static RegionShard ReadRegionShard(ref ByteReader from) =>
+        new(new(from.VarUInt()), from.ReadCount(MaxItems))
+        {
+            Applied = new(from.VarUInt()),
+            IsVerified = from.Bool(),
+            LastUnchecked = new(from.VarUInt()),
+            Learners = ReadPlaces(ref from),
+            Awaited = (new(from.VarUInt()), new(from.VarUInt())),
+        };
 
     private static void WriteShards(ByteWriter writer, ImmutableArray<ShardId> shards) =>
         WriteList(writer, shards, static (to, shard) => to.VarUInt(shard.Value));

@@ -132,8 +132,10 @@ internal sealed class RecoveryPlanner
         if (_region is not null) { plan = CheckAtomicity(plan, _region, recorded); }
         return _request is null ? plan
             : plan.TakeoverRisk is null || _request.AllowsPartial ? WithNextOrders(plan)
-            : plan with { RefusalReason =
-                $"{plan.TakeoverRisk}; to take over anyway, run quorate recover --allow-partial" };
+            : plan with
+            {
+                RefusalReason = $"{plan.TakeoverRisk}; to take over anyway, run quorate recover --allow-partial",
+            };
     }
 
     // Checks that a takeover keeps transactions atomic. The check runs before the lost members are fenced. It runs
@@ -273,8 +275,11 @@ internal sealed class RecoveryPlanner
         ImmutableArray<NodeId> toRemove = [.. plan.DeclaredLost.Intersect(listed)];
         return toRemove.IsEmpty
             ? plan with { IsDone = true }
-            : plan with { Orders = [new(Leader) { RemoveMembers = toRemove }],
-                WaitingFor = "the given-up members are removed" };
+            : plan with
+            {
+                Orders = [new(Leader) { RemoveMembers = toRemove }],
+                WaitingFor = "the given-up members are removed",
+            };
     }
 
     // The map shard is recovered first. The plan for the other shards depends on the map, which is final only once the

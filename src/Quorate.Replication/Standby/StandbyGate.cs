@@ -151,8 +151,11 @@ internal sealed class StandbyGate(ShardLoop loop, Replica replica, RaftCore raft
             return false;
         }
 
-        if (IsEnabled) { _checkedRange =
-            (entry.Index, entry.Index == _checkedRange.Last.Next ? _checkedRange.Skipped : entry.Index.Previous); }
+        if (IsEnabled)
+        {
+            _checkedRange =
+                (entry.Index, entry.Index == _checkedRange.Last.Next ? _checkedRange.Skipped : entry.Index.Previous);
+        }
         _admitted = entry.Index;
         _admittedBytes += entry.Payload.Length;
         return true;

@@ -115,8 +115,11 @@ internal sealed class StandbyPlan(PlacementTable table, ImmutableArray<NodeFacts
                 static replica => replica.Bytes);
         return member with
         {
-            Load = load with { FreeBytes = load.FreeBytes - incomingBytes,
-                Shards = [.. hosted.Select(shard => sizes[shard.Shard])] },
+            Load = load with
+            {
+                FreeBytes = load.FreeBytes - incomingBytes,
+                Shards = [.. hosted.Select(shard => sizes[shard.Shard])],
+            },
         };
     }
 

@@ -16,14 +16,14 @@ internal static class StepOrder
     private const byte Settled = 3;
 
     /// <inheritdoc cref="IShardTransactions.AreDependenciesMet"/>
-    public static bool IsInTurn(
-        TransactionCommand? command, IStoreReader store, IStandbyShards others) => command switch
-    {
-        Decide decide => decide.Participants.All(one => others.IsSatisfied(one.Shard, new(one.PreparedIn))),
-        Settle settle => settle.Attempts.All(one => IsDecided(one, store, others)),
-        Forget forget => forget.Attempts.All(attempt => IsSettled(attempt, store, others)),
-        _ => true,
-    };
+    public static bool IsInTurn(TransactionCommand? command, IStoreReader store, IStandbyShards others) =>
+        command switch
+        {
+            Decide decide => decide.Participants.All(one => others.IsSatisfied(one.Shard, new(one.PreparedIn))),
+            Settle settle => settle.Attempts.All(one => IsDecided(one, store, others)),
+            Forget forget => forget.Attempts.All(attempt => IsSettled(attempt, store, others)),
+            _ => true,
+        };
 
     /// <inheritdoc cref="IShardTransactions.HasStep"/>
     public static bool HasStep(ShardDependency fact, IReadView view)

@@ -259,8 +259,11 @@ public sealed class PlacementBookTests
         (KvRefusal Removal, bool HasQuorum) WithDead(ulong dead)
         {
             IEnumerable<NodeFacts> members = Five.Select(id =>
-                new NodeFacts(new MemberTraits(new(id), "", 1)) { IsVoter = true,
-                    UnreachableMilliseconds = id == dead ? 60_000 : 0 });
+                new NodeFacts(new MemberTraits(new(id), "", 1))
+                {
+                    IsVoter = true,
+                    UnreachableMilliseconds = id == dead ? 60_000 : 0,
+                });
             var report = new PlacementReport(_machine.Placements!, [.. members]) { Keyspaces = _machine.Keyspaces };
             PlacedGroup group = report.Groups().Single(static one => one.Shard.Shard.Value == 2);
             return (RemovalOfFive(dead, dead), group.HasQuorum);

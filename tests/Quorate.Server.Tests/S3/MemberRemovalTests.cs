@@ -40,7 +40,8 @@ public class MemberRemovalTests
         (door.Node.PlacementMap, door.Node.OtherKeyspaces) = (table, cluster.Node.Keyspaces);
         IEnumerable<NodeFacts> members = cluster.Chunks.Members.Select(
             one => new NodeFacts(
-                table.TraitsOf(one.Node)) { IsVoter = true, UnreachableMilliseconds = one.IsDown ? 1 : 0 });
+                table.TraitsOf(one.Node))
+            { IsVoter = true, UnreachableMilliseconds = one.IsDown ? 1 : 0 });
         door.Node.Placements = () => new(table, [.. members]) { Keyspaces = door.Node.Keyspaces };
 
         cluster[2].IsDown = true;

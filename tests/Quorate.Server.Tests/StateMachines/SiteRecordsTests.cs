@@ -280,8 +280,13 @@ public sealed class SiteRecordsTests
         Change(new PlacementChange.Move(new(site), Placed(site).DesiredAt, new(to), new(from)));
 
     private NodeFacts FactsOf(MemberTraits member) =>
-        new(member) { IsVoter = true, Load = Idle, Mode = member.Mode,
-            UnreachableMilliseconds = member.Node.Value == _silent ? 1 : 0 };
+        new(member)
+        {
+            IsVoter = true,
+            Load = Idle,
+            Mode = member.Mode,
+            UnreachableMilliseconds = member.Node.Value == _silent ? 1 : 0,
+        };
 
     private void Leave(params ulong[] ids) => Change(new PlacementChange.Cluster(
         [

@@ -90,8 +90,11 @@ internal sealed class DependencyGraph
         {
             int readLength = read.ObservedValues.Length;
             if (readLength > list.VersionOrder.Length) { continue; } // The list's version order is unknown.
-            if (readLength > 0) { Add(
-                list.VersionOrder[readLength - 1].Txn, read.Txn, Dependency.Read, list.VersionOrder[readLength - 1]); }
+            if (readLength > 0)
+            {
+                Add(list.VersionOrder[readLength - 1].Txn, read.Txn, Dependency.Read,
+                    list.VersionOrder[readLength - 1]);
+            }
             if (readLength < list.VersionOrder.Length)
             {
                 Add(read.Txn, list.VersionOrder[readLength].Txn, Dependency.Anti, list.VersionOrder[readLength]);

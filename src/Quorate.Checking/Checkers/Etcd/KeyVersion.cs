@@ -41,17 +41,17 @@ internal sealed class KeyVersion
     /// <param name="lease">The lease, or -1 if it is unknown.</param>
     /// <param name="before">The key's previous state, or null if unknown.</param>
     /// <param name="writer">The operation, if it is known.</param>
-    public static KeyVersion Put(
-        long revision, string? value, long lease, KeyVersion? before, EtcdOperation? writer) => new()
-    {
-        ModRevision = revision,
-        IsPresent = true,
-        Writer = writer,
-        Value = value,
-        Lease = lease,
-        CreateRevision = before is null ? 0 : before.IsPresent ? before.CreateRevision : revision,
-        Version = before is null ? 0 : !before.IsPresent ? 1 : before.Version == 0 ? 0 : before.Version + 1,
-    };
+    public static KeyVersion Put(long revision, string? value, long lease, KeyVersion? before, EtcdOperation? writer) =>
+        new()
+        {
+            ModRevision = revision,
+            IsPresent = true,
+            Writer = writer,
+            Value = value,
+            Lease = lease,
+            CreateRevision = before is null ? 0 : before.IsPresent ? before.CreateRevision : revision,
+            Version = before is null ? 0 : !before.IsPresent ? 1 : before.Version == 0 ? 0 : before.Version + 1,
+        };
 
     /// <summary>
     /// Compares an observed version with this version. If the two agree, fills in this version's unknown fields from
