@@ -112,15 +112,18 @@ internal sealed class KafkaSample : KindSample
     public override async Task<string[]?> ReadAsync(KindConnection connection)
     {
         var values = new List<string>();
-        while (true)
+        for (long next = 0; ;)
         {
-            await connection.SendAsync(Fetches(1, offset: values.Count));
+            await connection.SendAsync(Fetches(1, next));
             WireReader answer = await AnswerAsync(connection);
             answer.Int32();
             if (ErrorOfPartition(answer) != StreamError.None) { return null; }
             (long end, _, _) = (answer.Int64(), answer.Int64(), answer.Int32()); // No aborted transactions follow.
-            AddValues(answer, values);
-            if (values.Count >= end) { return [.. values]; }
+            long? last = AddValues(answer, values);
+
+            // After a reset, a topic may continue the offsets of its predecessor.
+            next = last + 1 ?? (next < end ? Math.Max(next, await StartOfAsync(connection, Topic)) : next);
+            if (next >= end) { return [.. values]; }
         }
     }
 
@@ -148,16 +151,21 @@ internal sealed class KafkaSample : KindSample
 
     public override byte[] Reads(int count) => Fetches(count, offset: 0);
 
-    private static void AddValues(WireReader answer, List<string> values)
+    // Returns the offset of the last record, or null if there is none.
+    private static long? AddValues(WireReader answer, List<string> values)
     {
+        long? last = null;
         for (ReadOnlyMemory<byte> rest = answer.Bytes()!.Value; !rest.IsEmpty;)
         {
             int length = 12 + BinaryPrimitives.ReadInt32BigEndian(rest.Span[8..]);
             Assert.True(BatchHeader.TryRead(rest.Span, out BatchHeader header));
             values.AddRange(RecordBatch.Read(header, rest.Span[BatchHeader.Bytes..length])!
                 .Select(static record => Encoding.Latin1.GetString(record.Value!.Value.Span)));
+            last = header.FirstOffset + header.LastDelta;
             rest = rest[length..];
         }
+
+        return last;
     }
 
     public override IEnumerable<Removal> Removals() => KafkaRemovals.All();
