@@ -13,15 +13,15 @@ public readonly record struct HybridTime(ulong Value) : IComparable<HybridTime>
     /// <summary>Milliseconds since the Unix epoch.</summary>
     public long UnixMilliseconds => (long)(Value >> 16);
 
-    /// <summary>Returns the lowest timestamp of a millisecond.</summary>
-    public static HybridTime FromUnixMilliseconds(long milliseconds) => new((ulong)milliseconds << 16);
+    /// <summary>Returns the lowest timestamp of a millisecond. A time before 1970 counts as zero.</summary>
+    public static HybridTime FromUnixMilliseconds(long milliseconds) => new((ulong)Math.Max(0, milliseconds) << 16);
 
     /// <summary>
     /// Returns a timestamp that is greater than this one and not before <paramref name="unixMilliseconds"/>.
     /// </summary>
     public HybridTime Advance(long unixMilliseconds)
     {
-        HybridTime wall = FromUnixMilliseconds(Math.Max(0, unixMilliseconds));
+        HybridTime wall = FromUnixMilliseconds(unixMilliseconds);
         return wall.Value > Value ? wall : new(checked(Value + 1));
     }
 

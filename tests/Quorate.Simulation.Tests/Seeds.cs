@@ -103,6 +103,7 @@ internal static class Seeds
         ("notifications", 98001020), // The check took its hashes before the last commit record was gone.
         ("redis", 734010), // Timers never ended while the date stood still just before a key's deadline.
         ("planner", 97104039), // The files that a removed replica had failed to delete stayed open.
+        ("transactions", 1810400046), // A read-only transaction threw when the clocks showed a time before 1970.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>
