@@ -31,7 +31,9 @@ public sealed class GroupChangeTests
             while (!IsDone(now, wanted))
             {
                 Assert.True(++steps < 50, $"seed {seed}: {string.Join(' ', now.Voters)} does not become {string.Join(' ', wanted)}");
-                wanted = wanted.RemoveAll(placement => placement.Role == ReplicaRole.None && !now.Contains(placement.Replica)); // The map is told.
+                // The leader reports the removal to the map.
+                wanted = wanted.RemoveAll(
+                    placement => placement.Role == ReplicaRole.None && !now.Contains(placement.Replica));
                 GroupChange? change = GroupChange.Next(now, wanted, _ => random.Chance(1, 2), static _ => false, isStable: true);
                 if (change is null) { continue; }
                 Assert.DoesNotContain(change.Steps, step => step.Step == MembershipStep.Remove && now.IsVoter(step.Replica));
