@@ -104,6 +104,7 @@ internal static class Seeds
         ("redis", 734010), // Timers never ended while the date stood still just before a key's deadline.
         ("planner", 97104039), // The files that a removed replica had failed to delete stayed open.
         ("transactions", 1810400046), // A read-only transaction threw when the clocks showed a time before 1970.
+        ("swarm", 1810400378), // A member that was removed before it received the cluster's records kept leading.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

@@ -44,7 +44,7 @@ internal sealed class PlacementReconciler(NodeCore node)
     public void Tick()
     {
         if (node.Now % node.Config.Raft.HeartbeatTicks != 0 || node.IsStopping || node.FindAny(node.Map.MapShard) is not { } mapReplica) { return; }
-        if (mapReplica.Peers.HasLeaderContact || _lastContactTick == 0)
+        if (ReceivesMapUpdates(mapReplica) || _lastContactTick == 0)
         {
             (_lastContactTick, _timeoutTicks) = (node.Now, 5L * node.Config.Raft.ElectionTicks);
         }
@@ -89,6 +89,13 @@ internal sealed class PlacementReconciler(NodeCore node)
         }
     }
 
+    // Once the first shard has frozen its records, only the cluster group can change the map. A member that is removed
+    // before that group sends it the records still reads its map from the first shard, and may even lead that shard.
+    private bool ReceivesMapUpdates(Replica mapReplica) =>
+        mapReplica.Shard == ShardId.First && mapReplica.ClusterRecords.State != ClusterRecordsState.Kept
+            ? node.Find(ShardId.Cluster) is { Peers.HasLeaderContact: true }
+            : mapReplica.Peers.HasLeaderContact;
+
     private void LeaveAllGroups()
     {
         foreach (Replica replica in LedGroups()) { LeaveGroup(replica); }
@@ -99,7 +106,7 @@ internal sealed class PlacementReconciler(NodeCore node)
     // serve during a network partition.
     private void TransferAllLeaderships()
     {
-        foreach (Replica replica in LedGroups().Concat(UnlistedLedGroups()))
+        foreach (Replica replica in LedGroups().Concat(UnlistedLedGroups()).Concat(LedMapShard()))
         {
             if (!node.Keyspaces.RoleOf(replica.Shard).IsRedundant)
             {
@@ -156,6 +163,10 @@ internal sealed class PlacementReconciler(NodeCore node)
     private IEnumerable<Replica> LedGroups() =>
         node.Keyspaces.Shards.Prepend(ShardId.Cluster).Prepend(ShardId.First).Where(shard => shard != node.Map.MapShard)
             .Select(node.Find).OfType<Replica>().Where(replica => replica.Role == Role.Leader);
+
+    // The leader of the map shard lacks updates of the map only if that shard has frozen its records.
+    private IEnumerable<Replica> LedMapShard() =>
+        node.Find(node.Map.MapShard) is { Role: Role.Leader } leader ? [leader] : [];
 
     // After a restart the map can lack a keyspace that has replicas on this node, until a leader confirms the map
     // shard's log.
