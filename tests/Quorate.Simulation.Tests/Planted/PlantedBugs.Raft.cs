@@ -51,7 +51,13 @@ internal static partial class PlantedBugs
             Test = new(EngineTests, "Quorate.Engine.Tests.Raft.RecallTests.Promises_outlive_the_log", RareInRuns),
         },
         new("heartbeat-commits-what-was-forgotten", 0, "RaftCore.HandleHeartbeat",
-            "_incarnation != 0 ? _matchedWithLeader : _log.LastIndex", "_log.LastIndex") { Scenario = "old-disks" },
+            "_incarnation != 0 ? _matchedWithLeader : _log.LastIndex", "_log.LastIndex")
+        {
+            Test = new(
+                EngineTests,
+                "Quorate.Engine.Tests.Raft.RecallTests.A_heartbeat_commits_only_what_this_run_has_compared",
+                RareInRuns),
+        },
         new("confirms-before-it-has-asked", 7, "RaftCore.AcknowledgeAppend",
             "SendAfterPersist(new NonQuorumAck(HeaderTo(leader), matched));\nreturn;", "")
         {
