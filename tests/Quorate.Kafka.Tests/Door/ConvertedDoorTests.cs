@@ -42,6 +42,16 @@ public sealed class ConvertedDoorTests : IDisposable
     }
 
     [Fact]
+    public async Task A_member_with_an_old_map_reads_no_partition_that_the_new_shard_took()
+    {
+        await _wire.CreateTopicAsync("t");
+        await _wire.ProduceAsync("t", StreamsHarness.Batch("a"));
+        ConvertRows();
+        Split();
+        Assert.Equal(StreamError.NotLeaderOrFollower, (await _wire.ListOffsetsAsync("t", [-1]))[0].Error);
+    }
+
+    [Fact]
     public async Task A_member_with_an_old_map_acknowledges_nothing_that_the_new_shard_lacks()
     {
         await _wire.CreateTopicAsync("t");

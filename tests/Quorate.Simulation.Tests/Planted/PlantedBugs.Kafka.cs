@@ -63,7 +63,12 @@ internal static partial class PlantedBugs
             "transaction = state.Conversion.Current(state.Store, transaction);", ""),
         new("kafka-conversion-opens-no-turn", 0, "FirstSplit.OpenTurnOf", "(open.Turn, true)", "(0, true)"),
         new("kafka-conversion-lets-an-old-map-read", 0, "PartitionViews.OpenAsync",
-            "ShardSlots.Read(firstShard) is null", "firstShard is not null"),
+            "ShardSlots.Read(firstShard) is null", "firstShard is not null")
+        {
+            Test = InKafkaTest(
+                "Door.ConvertedDoorTests.A_member_with_an_old_map_reads_no_partition_that_the_new_shard_took",
+                "a fetch then polls until its time is over, and simulated time stands still meanwhile"),
+        },
         new("kafka-conversion-mirrors-no-retention", 0, "MirroringStore.DeleteRange",
             "IsMirrored(lower)", "lower.IsEmpty")
         {
