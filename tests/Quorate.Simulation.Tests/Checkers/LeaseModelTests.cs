@@ -35,6 +35,10 @@ public sealed class LeaseModelTests
         Fails("ended early", Grant(0, 1, 10), Attach(1, null), Look(3, 4, 3), Look(5, 6, 0));
     }
 
+    [Fact]
+    public void A_response_without_its_value_is_a_malformed_history() =>
+        Assert.Throws<HistoryException>(() => Check([Grant(0, 1, 10), Op("look", 2, 3, value: null)]));
+
     private static HistoryEvent[] Grant(long from, long? to, long least) => Op("grant", from, to, null, least);
 
     private static HistoryEvent[] Attach(long from, long? to) => Op("attach", from, to, 3);

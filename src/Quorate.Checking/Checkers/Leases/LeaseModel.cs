@@ -122,7 +122,8 @@ internal sealed class LeaseModel : IModel
         }
     }
 
-    private static long ResultOf(HistoryOperation operation) => operation.Completion!.Value.GetInt64();
+    private static long ResultOf(HistoryOperation operation) =>
+        new JsonFields(operation.Completion!.Line, operation.Completion.Json).GetInt64("value");
 
     private static (HistoryOperation Operation, string Label) Labeled(HistoryOperation operation) =>
         (operation, operation.Outcome == HistoryOutcome.Ok && operation.Function is "renew" or "look" ? $"{operation.Function} -> {ResultOf(operation)}" : operation.Function);
