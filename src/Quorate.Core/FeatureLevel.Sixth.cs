@@ -62,6 +62,9 @@ public static partial class FeatureLevel
     /// <summary>A new schema has an outline and one numbering of its messages, and an import takes more.</summary>
     public const int SchemaOutlines = SixthRelease;
 
+    /// <summary>A schema version from release 5 records how its producers number Protobuf messages.</summary>
+    public const int SchemaNumberings = SixthRelease;
+
     /// <summary>The registry has more settings, and those of a subject outlive its soft deletion.</summary>
     public const int RegistrySettings = SixthRelease;
 

@@ -39,6 +39,19 @@ public sealed class KafkaMigrationTests
     }
 
     [Fact]
+    public async Task A_schema_that_the_source_hides_is_a_difference_and_binary_keys_cause_few_questions()
+    {
+        var unlisted = new UnlistedSchemas(new HashSet<int> { 1 });
+        IAsyncEnumerable<StreamRecord> records = AsyncEnumerable.Range(0, 200).Select(static i =>
+            new StreamRecord(new byte[] { 0, 0, 0, 1, (byte)i }, new byte[] { 0, 0, 0, 0, (byte)(1 + (i / 199)) }));
+        await RecordComparison.RunAsync(records, records, false, record => unlisted.Note("t", record));
+        int questions = 0;
+        List<string> found = await unlisted.FindAsync(id => Task.FromResult(++questions > 0 && id < 256));
+        Assert.StartsWith("schema 2: records of topic t", Assert.Single(found), StringComparison.Ordinal);
+        Assert.Equal(33, questions);
+    }
+
+    [Fact]
     public void Broker_defaults_with_an_effect_are_copied_and_unsupported_overrides_are_reported()
     {
         StreamSetting[] all =

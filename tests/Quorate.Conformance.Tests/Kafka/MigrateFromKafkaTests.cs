@@ -62,13 +62,16 @@ public sealed class MigrateFromKafkaTests
         await CallAsync(source, "POST /subjects/orders-value/versions", """{"schema":"\"int\""}""");
         await CallAsync(source, "PUT /config/orders-value", """{"compatibility":"FULL"}""");
         await CallAsync(source, "DELETE /subjects/orders-value/versions/1");
+        await CallAsync(source, "POST /subjects/%2E/versions", """{"schema":"\"int\""}""");
         string[] migrate =
         [
             "migrate", "from-kafka", "--from", source.Brokers, "--to", target.Brokers, "--until-caught-up",
             "--from-registry", source.Registries[0], "--to-registry", target.Registries[0],
         ];
         Assert.Equal(2, Tool.Quorate(migrate[..^2]).ExitCode);
-        Assert.EndsWith("3 schema versions", Tool.Quorate(migrate).Succeeded().Trim(), StringComparison.Ordinal);
+        Assert.Equal(2, Tool.Quorate([.. migrate[..^3], migrate[^1], migrate[^2], migrate[^3]]).ExitCode);
+        Assert.Equal(2, Tool.Quorate([.. migrate[..^3], migrate[^1], .. migrate[^2..]]).ExitCode);
+        Assert.EndsWith("4 schema versions", Tool.Quorate(migrate).Succeeded().Trim(), StringComparison.Ordinal);
 
         // A second run copies what has changed.
         await CallAsync(source, "DELETE /subjects/z%2Faddress");
@@ -87,7 +90,9 @@ public sealed class MigrateFromKafkaTests
         async Task<string> CallAsync(KafkaCluster kafka, string line, string body = "")
         {
             string[] parts = line.Split(' ');
-            using var request = new HttpRequestMessage(new(parts[0]), kafka.Registries[0] + parts[1]);
+            var verbatim = new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true };
+            var uri = new Uri(kafka.Registries[0] + parts[1], in verbatim);
+            using var request = new HttpRequestMessage(new(parts[0]), uri);
             request.Content = body.Length == 0 ? null : new StringContent(body);
             using HttpResponseMessage response = await http.SendAsync(request, TestContext.Current.CancellationToken);
             string text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);

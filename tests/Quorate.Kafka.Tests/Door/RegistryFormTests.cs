@@ -87,6 +87,77 @@ public sealed partial class RegistryFormTests : IDisposable
     }
 
     [Theory]
+    [InlineData(WithMap, true, "POST /subjects/s/versions", 1)]
+    [InlineData(WithMap, true, "POST /subjects/s", 1)]
+    [InlineData(WithGroup, true, "POST /subjects/s", 1)]
+    [InlineData(OfJava, false, "POST /subjects/s", 1)]
+    [InlineData(OfJava, false, "POST /subjects/s/versions?normalize=true", 0)]
+    public async Task A_producer_repairs_the_indexes_of_a_schema_from_release_5(
+        string text, bool isDescriptor, string line, int index)
+    {
+        string file = isDescriptor ? text : WithMap, body = Body(
+            isDescriptor ? Samples.Proto(text).Serialized : text, Protobuf);
+        _door.Node.Level = FeatureLevel.FifthRelease;
+        string outdated = await _client.RegisterAsync("s", $"package a; {WithGroup}", Protobuf);
+        await _client.AskAsync("PUT /config", "{'compatibility':'NONE'}");
+        string id = await _client.RegisterAsync("s", file, Protobuf);
+        Assert.Equal(id, await _client.RegisterAsync("other", file, Protobuf));
+        Assert.Equal(id, await _client.FieldAsync("id", line, body));
+        Assert.Equal((0, 1), await IndexesAsync($"schemas/ids/{id}"));
+
+        _door.Node.Level = FeatureLevel.Newest;
+        Assert.Equal(id, await _client.RegisterAsync("s", file, Protobuf));
+        Assert.Equal((0, 1), await IndexesAsync($"schemas/ids/{id}"));
+        Assert.Equal(id, await _client.FieldAsync("id", line, body));
+        Assert.Equal((index, index), await IndexesAsync($"schemas/ids/{id}"));
+        Assert.Equal((index, index), await IndexesAsync("subjects/s/versions/2"));
+        Assert.Equal((index, index), await IndexesAsync($"schemas/ids/{outdated}"));
+        Assert.Equal((0, 1), await IndexesAsync($"schemas/ids/{id}", "other"));
+        await _client.ExpectAsync("[1,2]", "DELETE /subjects/s");
+        Assert.Equal((index, index), await IndexesAsync($"schemas/ids/{id}", "s"));
+    }
+
+    [Fact]
+    public async Task Producers_that_share_an_id_from_release_5_keep_the_indexes_of_their_subjects()
+    {
+        string descriptor = Samples.Proto(WithMap).Serialized;
+        _door.Node.Level = FeatureLevel.FifthRelease;
+        string id = await _client.RegisterAsync("python", descriptor, Protobuf);
+        _door.Node.Level = FeatureLevel.Newest;
+        await _client.RegisterAsync("python", descriptor, Protobuf);
+        const string Line = "POST /subjects/java/versions?normalize=true";
+        Assert.Equal(id, await _client.FieldAsync("id", Line, Body(OfJava, Protobuf)));
+        Assert.Equal((1, 1), await IndexesAsync($"schemas/ids/{id}", "python"));
+        Assert.Equal((0, 0), await IndexesAsync($"schemas/ids/{id}", "java"));
+        Assert.Equal((0, 1), await IndexesAsync($"schemas/ids/{id}"));
+    }
+
+    [Fact]
+    public async Task A_lookup_returns_no_id_from_release_5_with_its_maps_in_other_places()
+    {
+        const string MapLast = "syntax = 'proto3'; message Order { message Paid {} message Refunded {} "
+            + "map<bool, bool> a = 1; }";
+        _door.Node.Level = FeatureLevel.FifthRelease;
+        await _client.RegisterAsync("s", MapLast, Protobuf);
+        _door.Node.Level = FeatureLevel.Newest;
+        await _client.ExpectAsync("error 40403", "POST /subjects/s", Body(Samples.Proto(WithMap).Serialized, Protobuf));
+    }
+
+    [Theory]
+    [InlineData("POST /subjects/s/versions")]
+    [InlineData("POST /subjects/s")]
+    public async Task A_version_from_release_5_is_found_although_the_rules_now_refuse_it(string line)
+    {
+        _door.Node.Level = FeatureLevel.FifthRelease;
+        await _client.AskAsync("PUT /config", "{'compatibility':'NONE'}");
+        string first = await _client.RegisterAsync("s", "'long'"), second = await _client.RegisterAsync("s", "'float'");
+        _door.Node.Level = FeatureLevel.Newest;
+        await _client.AskAsync("PUT /config", "{'compatibility':'FULL_TRANSITIVE'}");
+        Assert.Equal(first, await _client.FieldAsync("id", line, Body("'long'")));
+        Assert.Equal(second, await _client.FieldAsync("id", line, Body("'float'")));
+    }
+
+    [Theory]
     [InlineData(FeatureLevel.FifthRelease)]
     [InlineData(FeatureLevel.SixthRelease)]
     public async Task A_generated_Avro_class_finds_the_version_with_references(int level)
@@ -174,6 +245,17 @@ public sealed partial class RegistryFormTests : IDisposable
 
     [GeneratedRegex(@"message (\w+)")]
     private static partial Regex Declaration();
+
+    // Returns the index of Paid in the text and in the descriptor.
+    private async Task<(int, int)> IndexesAsync(string path, string subject = "")
+    {
+        string text = await _client.AskAsync($"GET /{path}/schema?subject={subject}");
+        string descriptor = await _client.AskAsync($"GET /{path}/schema?subject={subject}&format=serialized");
+        FileDescriptorProto file = FileDescriptorProto.Parser.ParseFrom(Convert.FromBase64String(descriptor));
+        return (
+            Declaration().Matches(text).Skip(1).TakeWhile(static one => one.Groups[1].Value != "Paid").Count(),
+            file.MessageType[0].NestedType.TakeWhile(static one => one.Name != "Paid").Count());
+    }
 
     private async Task<string> NestedAsync(string id, int index)
     {

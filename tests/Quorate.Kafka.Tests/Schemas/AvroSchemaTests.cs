@@ -7,6 +7,10 @@ namespace Quorate.Kafka.Tests.Schemas;
 public sealed class AvroSchemaTests
 {
     private const string Decimal = "{'type':'bytes','logicalType':'decimal',";
+    private const string Fixed = "{'type':'fixed','size':1,'name':";
+    private const string OfConnect =
+        "{'type':'bytes','connect.name':'org.apache.kafka.connect.data.Decimal','connect.parameters':{'scale':";
+
     private const string Millis = "{'type':'long','logicalType':'timestamp-millis'}";
 
     [Fact]
@@ -43,7 +47,16 @@ public sealed class AvroSchemaTests
     [InlineData("'double'", "'long'", "TYPE_NARROWED")]
     [InlineData("'string'", "'bytes'", "TYPE_NARROWED")]
     [InlineData("['float','long']", "'int'", "TYPE_NARROWED")]
-    [InlineData("['float','int']", "'int'", null)]
+    [InlineData("['float','int']", "'int'", "UNION_BRANCH_HIDDEN")]
+    [InlineData("['float','int','null']", "['float','int']", null)]
+    [InlineData("['double','int']", "'int'", null)]
+    [InlineData($"[{Fixed}'b.F'}},{Fixed}'a.F'}}]", Fixed + "'a.F'}", "UNION_BRANCH_HIDDEN")]
+    [InlineData($"[{Fixed}'a.F'}},{Fixed}'b.F'}}]", Fixed + "'a.F'}", null)]
+    [InlineData("{'type':'int','connect.type':'int8'}", "{'type':'int','connect.type':'int16'}", "TYPE_NARROWED")]
+    [InlineData("{'type':'int','connect.type':'int16'}", "'int'", "TYPE_NARROWED")]
+    [InlineData("'int'", "{'type':'int','connect.type':'int16'}", null)]
+    [InlineData(OfConnect + "'3'}}", OfConnect + "'2'}}", "LOGICAL_TYPE")]
+    [InlineData(OfConnect + "'2'}}", Decimal + "'precision':9,'scale':2}", null)]
     [InlineData(Decimal + "'precision':9,'scale':4}", Decimal + "'precision':9,'scale':2}", "LOGICAL_TYPE")]
     [InlineData(Decimal + "'precision':8}", Decimal + "'precision':9}", "lower precision")]
     [InlineData(Decimal + "'precision':9}", Decimal + "'precision':8,'scale':0}", null)]

@@ -61,9 +61,14 @@ public sealed class JsonSchemaTests
     [InlineData("'oneOf':[{'const':1},{'enum':[1,2]}]", "'oneOf':[{'const':1},{'const':2}]", "ONE_OF_OVERLAPS")]
     [InlineData("'oneOf':[{'const':0},{'const':1},{'const':2}]", "'oneOf':[{'const':1},{'const':2}]", null)]
     [InlineData("'oneOf':[{'minLength':1},{'maxLength':1}]", "'minLength':1", "ONE_OF_OVERLAPS")]
-    [InlineData("'oneOf':[{'minLength':2},{'maxLength':1}]", "'minLength':2", null)]
+    [InlineData("'oneOf':[{'minLength':2},{'maxLength':1}]", "'minLength':2", "ONE_OF_OVERLAPS")]
+    [InlineData("'oneOf':[{'minLength':2},{'maxLength':1}]", "'type':'string','minLength':2", null)]
+    [InlineData("'oneOf':[{'const':1},{'const':2}]", "'enum':[1,2]", null)]
+    [InlineData("'type':'object'," + HasA, HasA, "TYPE_NARROWED")]
+    [InlineData("'type':'integer','connect.type':'int32'", "'type':'integer','connect.type':'int64'", "TYPE_NARROWED")]
+    [InlineData("'type':'integer','connect.type':'int64'", "'type':'integer','connect.type':'int32'", null)]
     [InlineData("'oneOf':[{'type':'null'},{'type':['null','array']}]", "'type':'null'", "ONE_OF_OVERLAPS")]
-    [InlineData("'oneOf':[{'required':['a']},{'required':['b']}]", "'oneOf':[{'required':['a']}]", null)]
+    [InlineData("'oneOf':[{'required':['a']},{'required':['b']}]", "'oneOf':[{'required':['a']}]", "OVERLAPS")]
     [InlineData("'format':'date'", "'format':'time'", "FORMAT_CHANGED")]
     [InlineData("'title':'io.debezium.time.Date','minimum':0", "'title':'io.debezium.time.Time','minimum':0", "unit")]
     [InlineData(Tree + ",'description':'new'}", Tree + "}", null)]
@@ -79,6 +84,42 @@ public sealed class JsonSchemaTests
     [InlineData(Modern + ",'$ref':'#a','$defs':{'x':{'$anchor':'a'}},'type':'null'", "'type':'string'", "TYPE_CHANGED")]
     public void Schemas_are_compared(string reader, string writer, string? problem) =>
         AssertProblem(problem, Json($"{{{reader}}}"), Json($"{{{writer}}}"));
+
+    // Each word is a closed object with one property for each letter. A capital letter makes the property required.
+    [Theory]
+    [InlineData("a b", "a", "ONE_OF_OVERLAPS")]
+    [InlineData("a B", "a", null)]
+    [InlineData("C A B", "A B", null)]
+    [InlineData("ac b", "a b", null)]
+    [InlineData("ab b", "a b", "ONE_OF_OVERLAPS")]
+    [InlineData("a b", "A b", "ONE_OF_OVERLAPS")]
+    [InlineData("Ab aB", "Ab", "ONE_OF_OVERLAPS")]
+    public void Closed_alternatives_overlap_if_an_object_matches_two(string reader, string writer, string? problem)
+    {
+        AssertProblem(problem, OneOf(reader), OneOf(writer));
+
+        static Schema OneOf(string words) => Json($"{{'oneOf':[{string.Join(',', words.Split(' ').Select(Object))}]}}");
+
+        static string Object(string word) => $"{{'type':'object',{Closed},"
+            + $"'properties':{{{string.Join(',', word.Select(static one => Name(one) + ":{}"))}}},"
+            + $"'required':[{string.Join(',', word.Where(char.IsUpper).Select(Name))}]}}";
+
+        static string Name(char letter) => $"'{char.ToLowerInvariant(letter)}'";
+    }
+
+    [Theory]
+    [InlineData("'type':'object','required':['k']", null)]
+    [InlineData("'type':'object'", "ONE_OF_OVERLAPS")]
+    [InlineData("'required':['k']", "ONE_OF_OVERLAPS")]
+    public void A_discriminator_separates_alternatives_if_every_value_has_it(string shared, string? problem)
+    {
+        AssertProblem(problem, Events(0, 300), Events(1, 299));
+
+        Schema Events(int first, int count) => Json($"{{{shared},'oneOf':["
+            + string.Join(',', Enumerable.Range(first, count).Select(Event)) + "]}");
+
+        static string Event(int number) => "{'properties':{'k':{'const':" + number + "}}}";
+    }
 
     [Theory]
     [InlineData("part.json")]

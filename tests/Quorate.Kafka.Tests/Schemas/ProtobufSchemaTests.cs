@@ -126,6 +126,15 @@ public sealed class ProtobufSchemaTests
     public void Messages_of_proto2_are_compared(string reader, string writer, string? problem) => AssertProblem(
         problem, Proto($"message M {{ extensions 9; {reader} }}"), Proto($"message M {{ extensions 9; {writer} }}"));
 
+    [Fact]
+    public void A_field_is_compared_with_the_extension_that_has_its_number()
+    {
+        Schema extended = Proto("message M { extensions 9; } extend M { optional int32 e = 9; }");
+        AssertProblem("FIELD_TYPE_NARROWED", Proto("message M { optional bool e = 9; }"), extended);
+        AssertProblem("FIELD_TYPE_NARROWED", extended, Proto("message M { optional int64 e = 9; }"));
+        AssertProblem(null, Proto("message M { optional int32 e = 9; }"), extended);
+    }
+
     [Theory]
     [InlineData(
         "edition = '2023'; message M { reserved b; M a = 1 [features.field_presence = LEGACY_REQUIRED]; M c = 2; }",

@@ -68,6 +68,7 @@ internal static class StreamWorks
         (RegisterSchema.Number, RegistryReply.WorkOf(RegisterSchema.Apply)),
         (RegisterSchema.OutlinedNumber,
             RegistryReply.WorkOf(RegisterSchema.ApplyOutlined, FeatureLevel.SchemaOutlines)),
+        (NoteNumbering.Number, RegistryReply.WorkOf(NoteNumbering.Apply, FeatureLevel.SchemaNumberings)),
         (DeleteSchemas.Number, RegistryReply.WorkOf(DeleteSchemas.Apply)),
         (ConfigureSubject.Number, RegistryReply.WorkOf(ConfigureSubject.Apply)),
         (CopyTopics.Number, CopyTopics.Apply),

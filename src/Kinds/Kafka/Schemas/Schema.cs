@@ -50,6 +50,9 @@ public sealed class Schema
     /// <summary>True if a Protobuf message has one index in the text, and another in protoc's descriptor.</summary>
     public bool HasAmbiguousIndexes => _parsed is ProtoSchema { HasAmbiguousIndexes: true };
 
+    /// <summary>True if the sender has included Protobuf's map entries or groups, as generated code does.</summary>
+    public bool HasGeneratedMessages => _parsed is ProtoSchema { HasGeneratedMessages: true };
+
     /// <summary>Parses a schema. Protobuf may be text or a FileDescriptorProto in base64.</summary>
     /// <exception cref="SchemaException">The schema is unreadable or exceeds a limit.</exception>
     public static Schema Parse(
@@ -126,8 +129,12 @@ public sealed class Schema
     }
 
     /// <summary>True if the sender's indexes name the same messages in a stored schema that matches.</summary>
-    public bool HasIndexesOf(Schema stored, bool senderNormalizes) => _parsed is not ProtoSchema proto
-        || proto.Indexes(senderNormalizes).SequenceEqual(((ProtoSchema)stored._parsed).Indexes(false));
+    /// <param name="stored">The stored schema.</param>
+    /// <param name="senderNormalizes">True if the client has asked for normalization.</param>
+    /// <param name="inDescriptor">True to compare with protoc's descriptor of the stored text.</param>
+    public bool HasIndexesOf(Schema stored, bool senderNormalizes, bool inDescriptor = false) =>
+        (_parsed, stored._parsed) is not (ProtoSchema proto, ProtoSchema other)
+        || proto.Indexes(senderNormalizes).SequenceEqual(inDescriptor ? other.DescriptorIndexes : other.Indexes(false));
 
     /// <summary>Returns the text in one of Confluent's formats, or null if that leaves the text as it is.</summary>
     /// <param name="format">The name of the format.</param>

@@ -30,6 +30,7 @@ internal static class SchemaChecks
             : $"Schema not found. Version {near.Number} numbers its nested messages differently, so consumers would "
                 + "read one as another. Register the schema as this client sends it, or declare the nested messages "
                 + "before the maps and groups.");
+        await OldNumbering.LearnAsync(call, sent, found).ConfigureAwait(false);
         await SchemaReads.ReplyAsync(call, found.Id, found).ConfigureAwait(false);
     }
 
@@ -74,6 +75,7 @@ internal static class SchemaChecks
         var search = new SchemaSearch(call, sent, isLookup: false);
         if (await search.FindAsync(wanted).ConfigureAwait(false) is { } known)
         {
+            await OldNumbering.LearnAsync(call, sent, known).ConfigureAwait(false);
             return Reply(known.Id, known.Number, known.Fingerprint);
         }
 
@@ -93,8 +95,12 @@ internal static class SchemaChecks
             command = command with { CheckedLevel = settings.Level, CheckedIds = [.. compared.Select(one => one.Id)] };
         }
 
+        // If the new version gets an id from release 5, the next attempt finds it and records the numbering.
+        bool repeats = SchemaQueries.IdOf(call.View, sent.Stored.Fingerprint) is { } old
+            && OldNumbering.MayLearn(call, sent, old);
         RegistryReply reply = await call.ProposeAsync(command.Write).ConfigureAwait(false);
-        return reply.Error != RegistryError.Stale && Reply(reply.Numbers[0], reply.Numbers[1], sent.Stored.Fingerprint);
+        return reply.Error != RegistryError.Stale && !repeats
+            && Reply(reply.Numbers[0], reply.Numbers[1], sent.Stored.Fingerprint);
 
         bool Reply(int id, int version, UInt128 fingerprint)
         {

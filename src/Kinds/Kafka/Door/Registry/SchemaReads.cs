@@ -74,15 +74,13 @@ internal static class SchemaReads
         if (format == "resolved" && Find(call, id).References is [_, ..]) { size = SchemaLoader.MaxLength; }
         await call.ReserveAsync(call.Session.Memory.Replies, Copies * size).ConfigureAwait(false);
         StoredSchema schema = Find(call, id);
-        if ((format, schema.Type) is ("serialized" or "ignore_extensions", "PROTOBUF") or ("resolved", "AVRO"))
+        MessageNumberings? numberings = schema.Type == "PROTOBUF" && SchemaQueries.OutlineOf(call.View, id) is null
+            ? OldNumbering.Of(call, id, version?.Subject ?? call.Head.Query("subject"))
+            : null;
+        if (numberings == MessageNumberings.Descriptor
+            || (format, schema.Type) is ("serialized" or "ignore_extensions", "PROTOBUF") or ("resolved", "AVRO"))
         {
-            var loader = new SchemaLoader(call);
-            Schema parsed = await loader.LoadAsync(id).ConfigureAwait(false);
-
-            // Release 5 stored descriptors as texts without their map entries, so its ids keep the indexes of protoc.
-            bool isOld = format == "serialized" && SchemaQueries.OutlineOf(call.View, id) is null;
-            string? text = await loader.ComputeAsync(
-                memory => isOld ? parsed.Serialized : parsed.Format(format!, memory)).ConfigureAwait(false);
+            string? text = await FormatAsync(call, id, format ?? "", numberings).ConfigureAwait(false);
             schema = schema with { Text = text ?? schema.Text };
         }
 
@@ -121,5 +119,31 @@ internal static class SchemaReads
 
         json.WriteString("schema", schema.Text);
         json.WriteEndObject();
+    }
+
+    // Returns null if the stored text applies. The numberings are null unless release 5 stored a Protobuf schema.
+    private static async ValueTask<string?> FormatAsync(
+        RegistryCall call, int id, string format, MessageNumberings? numberings)
+    {
+        var loader = new SchemaLoader(call);
+        Schema parsed = await loader.LoadAsync(id).ConfigureAwait(false);
+
+        // Each format has the indexes that it had in release 5, unless the producers use only the other's.
+        if (format == "serialized" && numberings is not (null or MessageNumberings.Text))
+        {
+            return await loader.ComputeAsync(_ => parsed.Serialized).ConfigureAwait(false);
+        }
+
+        bool spellsOut = numberings == MessageNumberings.Descriptor && parsed.HasAmbiguousIndexes;
+        if (spellsOut)
+        {
+            string descriptor = await loader.ComputeAsync(_ => parsed.Serialized).ConfigureAwait(false);
+            loader = new(call, loader.Bytes);
+            parsed = await loader.ParseAsync(Find(call, id) with { Text = descriptor }).ConfigureAwait(false);
+        }
+
+        return await loader.ComputeAsync(memory => parsed.Format(format, memory)
+            ?? (spellsOut ? parsed.TextToStore(sorts: false, senderNormalizes: false, memory) : null))
+            .ConfigureAwait(false);
     }
 }

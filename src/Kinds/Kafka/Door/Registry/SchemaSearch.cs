@@ -34,8 +34,14 @@ internal sealed class SchemaSearch(RegistryCall call, SentSchema sent, bool isLo
                 continue;
             }
 
-            // The producers that release 5 has served keep their ids.
-            if (known is null || sent.Parsed.HasIndexesOf(other, call.Flag("normalize"))) { return version; }
+            // Release 5 compared normalized texts, and the producers that it has served keep their ids.
+            if (sent.Parsed.HasIndexesOf(other, call.Flag("normalize")) || (known is null
+                && (sent.Parsed.Normalized == other.Normalized
+                    || sent.Parsed.HasIndexesOf(other, call.Flag("normalize"), inDescriptor: true))))
+            {
+                return version;
+            }
+
             Misnumbered ??= version;
         }
 

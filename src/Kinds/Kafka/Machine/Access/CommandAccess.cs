@@ -30,6 +30,7 @@ internal sealed class CommandAccess(AuthBook users)
         [ImportBatches.Number] = CommandRight.AnyUser,
         [RegisterSchema.Number] = CommandRight.AnyUser,
         [RegisterSchema.OutlinedNumber] = CommandRight.AnyUser,
+        [NoteNumbering.Number] = CommandRight.AnyUser,
         [DeleteSchemas.Number] = CommandRight.AnyUser,
         [ConfigureSubject.Number] = CommandRight.AnyUser,
         [NewProducer.Number] = CommandRight.AnyUser, // An id alone lets nobody write.

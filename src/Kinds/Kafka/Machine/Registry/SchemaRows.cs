@@ -91,6 +91,8 @@ internal static class SchemaRows
         return (char)row[2] switch
         {
             'o' => FeatureLevel.SchemaOutlines,
+            'v' when SubjectVersion.Read(row, value).Numberings != MessageNumberings.None =>
+                FeatureLevel.SchemaNumberings,
             'c' => SubjectSettings.Read(ref reader).NeededLevel,
             _ => FeatureLevel.SchemaRegistry,
         };

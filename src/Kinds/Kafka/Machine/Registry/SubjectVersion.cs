@@ -13,12 +13,18 @@ public sealed record SubjectVersion(string Subject, int Number, int Id, UInt128 
     /// <summary>Stands for the highest number.</summary>
     public const int Latest = -1;
 
+    /// <summary>What the producers have shown, if release 5 stored the schema.</summary>
+    public MessageNumberings Numberings { get; init; }
+
     internal static SubjectVersion Read(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value)
     {
         var from = new ByteReader(value);
         return new(
             SchemaRows.SubjectIn(row), SchemaRows.LastNumberIn(row), from.VarInt32(),
-            Fingerprints.Read(ref from), from.Bool());
+            Fingerprints.Read(ref from), from.Bool())
+        {
+            Numberings = from.Remaining > 0 ? (MessageNumberings)from.U8() : MessageNumberings.None,
+        };
     }
 
     internal void Put(IStoreWriter store)
@@ -27,6 +33,7 @@ public sealed record SubjectVersion(string Subject, int Number, int Id, UInt128 
         value.VarInt(Id);
         value.Raw(Fingerprints.BytesOf(Fingerprint));
         value.Bool(IsDeleted);
+        if (Numberings != MessageNumberings.None) { value.U8((byte)Numberings); }
         store.Put(SchemaRows.Version(Subject, Number), value.Written);
         store.Put(SchemaRows.Use(this), []);
     }

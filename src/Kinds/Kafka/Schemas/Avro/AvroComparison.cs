@@ -5,20 +5,13 @@ internal sealed class AvroComparison(SchemaMemory memory) : PairComparison<AvroT
 {
     protected override IEnumerable<string> Compare(AvroType reader, AvroType writer)
     {
-        if (writer.Kind == "union") { return writer.Parts.SelectMany(branch => Problems(reader, branch)); }
         if (reader.Kind == "union")
         {
-            // A reader takes the branch of the same type, or else the first one to which it can promote the value.
-            AvroType[] branches = [.. reader.Parts.Where(branch => Matches(branch, writer))];
-            branches = Array.Find(branches, branch => branch.FullName == writer.FullName) is { } same ? [same]
-                : writer.IsNamed ? branches : [.. branches.Take(1)];
-            return branches.Any(branch => Reads(branch, writer)) ? [] :
-            [
-                Problem("MISSING_UNION_BRANCH", reader.Place, $"the reader's union cannot read {writer.FullName}"),
-                .. branches.Take(1).SelectMany(branch => Problems(branch, writer)),
-            ];
+            AvroType[] written = writer.Kind == "union" ? writer.Parts : [writer];
+            return written.SelectMany(branch => CompareBranch(reader, branch, written));
         }
 
+        if (writer.Kind == "union") { return writer.Parts.SelectMany(branch => Problems(reader, branch)); }
         if (!Matches(reader, writer))
         {
             string code = reader.Kind == writer.Kind ? "NAME_MISMATCH" : "TYPE_MISMATCH";
@@ -37,6 +30,29 @@ internal sealed class AvroComparison(SchemaMemory memory) : PairComparison<AvroT
                     "MISSING_ENUM_SYMBOLS", reader.FullName, $"the reader has neither '{symbol}' nor a default")),
             _ => [],
         };
+    }
+
+    // Java takes the branch of the same type. The specification and other libraries take the first one that matches.
+    private IEnumerable<string> CompareBranch(AvroType reader, AvroType writer, AvroType[] written)
+    {
+        AvroType[] branches = Array.FindAll(reader.Parts, branch => Matches(branch, writer));
+        AvroType? chosen =
+            Array.Find(branches, branch => branch.FullName == writer.FullName) ?? branches.FirstOrDefault();
+        if (chosen is null || !Reads(chosen, writer))
+        {
+            return
+            [
+                Problem("MISSING_UNION_BRANCH", reader.Place, $"the reader's union cannot read {writer.FullName}"),
+                .. chosen is null ? [] : Problems(chosen, writer),
+            ];
+        }
+
+        // An order that the writer's own union has is no effect of the change.
+        AvroType first = branches[0];
+        return first == chosen || first.FullName == written.First(branch => Matches(branch, writer)).FullName
+            || (!first.IsNamed && Reads(first, writer))
+            ? []
+            : [Problem("UNION_BRANCH_HIDDEN", reader.Place, $"{first.FullName} must come after {chosen.FullName}")];
     }
 
     private bool Matches(AvroType reader, AvroType writer)
@@ -64,6 +80,11 @@ internal sealed class AvroComparison(SchemaMemory memory) : PairComparison<AvroT
         if (reader.Scale is not null && reader.Precision < writer.Precision)
         {
             return Problem("LOGICAL_TYPE_MISMATCH", reader.Place, "the reader's decimal has a lower precision");
+        }
+
+        if (ConnectNumbers.Narrows(reader.ConnectType, writer.ConnectType ?? "int32") && reader.Kind == "int")
+        {
+            return Problem("TYPE_NARROWED", reader.Place, $"Kafka Connect would cut values to {reader.ConnectType}");
         }
 
         return (reader.Kind, writer.Kind) is ("float", "int" or "long") or ("double", "long") or ("string", "bytes")

@@ -45,10 +45,15 @@ internal sealed class AvroType(string kind, string place, JsonElement source)
     /// <summary>The maximum digits of a decimal.</summary>
     public int Precision => Count(source, "precision") ?? int.MaxValue;
 
+    /// <summary>The type to which Kafka Connect converts the value, or null.</summary>
+    public string? ConnectType => source.Find("connect.type")?.ToString();
+
     /// <summary>The annotation that gives the stored value another meaning. Readers ignore unknown ones.</summary>
     public string? Meaning => (source.Find("logicalType")?.ToString(), Kind) switch
     {
         ("decimal", "bytes" or "fixed") => $"decimal with the scale {Scale}",
+        (null, "bytes") when source.Find("connect.name")?.ToString() == "org.apache.kafka.connect.data.Decimal" =>
+            $"decimal with the scale {source.Find("connect.parameters")?.Find("scale")}",
         ("big-decimal", "bytes") => "big-decimal",
         ("uuid", "string" or "fixed") => "uuid",
         ("duration", "fixed") => "duration",

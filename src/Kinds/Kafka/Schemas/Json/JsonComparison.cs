@@ -9,6 +9,8 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
 {
     private const int MaxPatternLength = 500;
     private const int PatternSteps = 50_000;
+    private const string Overlap = "a value may match several alternatives. Use anyOf, or tell them apart by their "
+        + "types or by a required property";
 
     private readonly Dictionary<string, Regex> _patterns = [];
 
@@ -23,10 +25,15 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
             return [Problem("LOGICAL_TYPE_MISMATCH", reader.Keywords.Place, "the unit or the scale differs")];
         }
 
+        if (ConnectNumbers.Narrows((string?)reader.Keywords["connect.type"], (string?)writer.Keywords["connect.type"]))
+        {
+            return [Problem("TYPE_NARROWED", reader.Keywords.Place, "the reader has a smaller 'connect.type'")];
+        }
+
         string[] problems = [.. CompareForms(reader, writer)];
         if (problems.Length > 0 && !Covers(reader, writer)) { return problems; }
         return reader.Kind == "oneOf" && AddsOverlap(reader, writer)
-            ? [Problem("ONE_OF_OVERLAPS", reader.Keywords.Place, "a value may match several alternatives")]
+            ? [Problem("ONE_OF_OVERLAPS", reader.Keywords.Place, Overlap)]
             : [];
     }
 
@@ -37,26 +44,53 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
         || (reader.Kind == "allOf" && reader.Parts.All(part => Reads(part, writer)))
         || (reader.IsChoice && reader.Parts.Any(part => Reads(part, writer)));
 
-    // oneOf refuses a value that two alternatives allow. Objects overlap only if one alternative contains the other.
+    // oneOf refuses a value that two alternatives allow.
     private bool AddsOverlap(JsonRule reader, JsonRule writer)
     {
         bool isExclusive = writer.Kind == "oneOf";
         JsonRule[] written = writer.IsChoice ? writer.Parts : [writer];
-        JsonRule[] changed =
-            [.. reader.Parts.Where((part, i) => !(isExclusive && i < written.Length && Reads(written[i], part)))];
-        return written.Any(old => Overlapping(changed, old).Length > 0
-            && Overlapping(reader.Parts, old) is { Length: > 1 } parts
-            && !IsExcluded(old, old) && parts.Count(part => !IsExcluded(part, old)) > 1);
+        JsonRule[] beside = Array.FindAll(writer.Keywords.Conditions, one => one != writer);
+        JsonRule[] changed = isExclusive ? [.. Changed(reader.Parts, written)] : reader.Parts;
+        foreach (JsonRule old in written.Where(old => changed.Any(part => Values.MayOverlap([.. beside, old, part]))))
+        {
+            JsonRule[] parts = Array.FindAll(reader.Parts, part => Values.MayOverlap([.. beside, old, part]));
+            if (parts.Length < 2 || IsExcluded(old, old)) { continue; }
+            parts = Array.FindAll(parts, part => !IsExcluded(Within(part.Resolved, old.Resolved), old));
+            if (parts.Where((part, i) => parts.Take(i).Any(other => Values.MayOverlap([.. beside, old, part, other])))
+                .Any())
+            {
+                return true;
+            }
+        }
+
+        return false;
 
         // The values of one alternative of the writer match none of its others.
         bool IsExcluded(JsonRule part, JsonRule old) =>
             isExclusive && written.Any(other => other != old && Reads(other, part));
+    }
 
-        JsonRule[] Overlapping(JsonRule[] parts, JsonRule old)
+    // Omits the alternatives that allow no more than a predecessor of their own.
+    private IEnumerable<JsonRule> Changed(JsonRule[] parts, JsonRule[] written)
+    {
+        int next = 0;
+        foreach ((int index, JsonRule part) in parts.Index())
         {
-            Budget.Spend(parts.Length / 8);
-            return [.. parts.Where(part => Values.MayOverlap(part, old, (a, b) => Reads(a, b) || Reads(b, a)))];
+            int found = new[] { next, next + 1, index }
+                .FirstOrDefault(i => i >= next && i < written.Length && Reads(written[i], part), -1);
+            if (found < 0) { yield return part; }
+            else { next = found + 1; }
         }
+    }
+
+    // The values of a closed object lack all other properties, so a rule's changes to those do not affect them.
+    private JsonRule Within(JsonRule rule, JsonRule values)
+    {
+        if ((rule.Kind, values.Kind) is not ("object", "object")) { return rule; }
+        Budget.Spend(Budget.ObjectSteps + rule.Keywords.Steps);
+        return new(rule.Kind, rule.Keywords.With("properties", rule.Keywords.Map("properties").ToDictionary(
+            static one => one.Key,
+            one => values.Keywords.Property(one.Key) is { Kind: "false" } none ? none : one.Value)));
     }
 
     private IEnumerable<string> CompareForms(JsonRule reader, JsonRule writer)
@@ -79,6 +113,11 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
             if (read["connect.type"] is "bytes" && written["connect.type"] is "bytes") { return []; }
             string code = (reader.Kind, writer.Kind) is ("integer", "number") ? "TYPE_NARROWED" : "TYPE_CHANGED";
             return [Problem(code, read.Place, $"the reader's '{reader.Kind}' cannot read '{writer.Kind}'")];
+        }
+
+        if (JsonValues.Types.Contains(reader.Kind) && read.Has("type") && !written.Has("type"))
+        {
+            return [Problem("TYPE_NARROWED", read.Place, "the writer has no 'type', so it allows all types")];
         }
 
         Budget.Spend(read.Steps + written.Steps);

@@ -73,7 +73,8 @@ internal sealed class JsonLoader(JsonSchema schema, Budget budget, Action<JsonLo
         Modernize(keywords);
         keywords["unit"] = TimeUnits.Of(at.Value.Find("title")?.ToString())
             ?? at.Value.Find("connect.parameters")?.Find("scale")?.ToString();
-        return _rules[at.Path] = Conditions(keywords, at).ToArray() switch
+        keywords.Conditions = [.. Conditions(keywords, at)];
+        return _rules[at.Path] = keywords.Conditions switch
         {
             [] => new("true", keywords),
             [var only] => only,
@@ -221,7 +222,7 @@ internal sealed class JsonLoader(JsonSchema schema, Budget budget, Action<JsonLo
             yield break;
         }
 
-        // Without a type, Confluent's registry infers it from the other keywords.
+        // Without a type, each group of keywords restricts the values of its own type, and allows all others.
         if (keywords.Has("minLength", "maxLength", "pattern", "format")) { yield return new("string", keywords); }
         if (keywords.Has("minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"))
         {

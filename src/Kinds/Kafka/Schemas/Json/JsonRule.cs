@@ -36,6 +36,9 @@ internal sealed class JsonKeywords(string place)
     /// <summary>The rules of <c>$ref</c> and of its dynamic variants.</summary>
     public JsonRule[] References { get; set; } = [];
 
+    /// <summary>All rules that the schema object states. A value must satisfy each of them.</summary>
+    public JsonRule[] Conditions { get; set; } = [];
+
     public object? this[string keyword]
     {
         get => _values.GetValueOrDefault(keyword);
@@ -45,6 +48,19 @@ internal sealed class JsonKeywords(string place)
             else { _values[keyword] = value; }
         }
     }
+
+    /// <summary>Returns a copy in which one keyword has another value.</summary>
+    public JsonKeywords With(string keyword, object value)
+    {
+        var copy = new JsonKeywords(place) { Steps = Steps, References = References };
+        foreach ((string name, object old) in _values) { copy[name] = old; }
+        copy[keyword] = value;
+        return copy;
+    }
+
+    /// <summary>Returns a rule that a property must satisfy. Patterns may restrict it further.</summary>
+    public JsonRule Property(string name) => Map("properties").GetValueOrDefault(name)?.Resolved
+        ?? (Has("patternProperties") ? null : Rule("additionalProperties")) ?? JsonRule.True;
 
     public bool Has(params string[] keywords) => keywords.Any(_values.ContainsKey);
 

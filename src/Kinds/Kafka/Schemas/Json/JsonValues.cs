@@ -8,8 +8,9 @@ internal sealed class JsonValues(Budget budget)
 {
     public static readonly string[] Types = ["null", "boolean", "integer", "number", "string", "array", "object"];
 
+    private const int MaxOverlapDepth = 20;
+
     private readonly Dictionary<JsonRule, string[]?> _listed = [];
-    private readonly Dictionary<(JsonRule, JsonRule), bool> _overlaps = [];
 
     /// <summary>Returns the texts of all values that a rule may allow, or null if it does not list them.</summary>
     public string[]? Listed(JsonRule rule)
@@ -64,46 +65,54 @@ internal sealed class JsonValues(Budget budget)
             "enum" or "const" => rule.Keywords.Set(rule.Kind).Contains(value),
             "number" or "integer" when type == "number" => AllowsNumber(rule, value),
             _ when !Types.Contains(rule.Kind) => null,
-            _ when rule.Kind != type => rule.Keywords.Has("type") ? false : null,
+            _ when rule.Kind != type => !rule.Keywords.Has("type"),
             "string" => AllowsString(rule.Keywords, budget.Pay(value)),
             _ => type is "null" or "boolean" ? true : null,
         };
     }
 
-    /// <summary>False if two rules share no value. For two objects, the caller decides.</summary>
-    public bool MayOverlap(JsonRule one, JsonRule other, Func<JsonRule, JsonRule, bool> objectsOverlap)
+    /// <summary>False if it is certain that no value satisfies all of the rules.</summary>
+    public bool MayOverlap(JsonRule[] all, int depth = 0)
     {
-        (one, other) = (one.Resolved, other.Resolved);
-        if (Listed(other) is not null || (other.IsCombined && Listed(one) is null)) { (one, other) = (other, one); }
-        if (Listed(one) is { } values)
+        // Rules can refer to themselves.
+        if (depth > MaxOverlapDepth) { return true; }
+        budget.Spend(all.Length);
+        JsonRule[] rules = [.. all.Select(static one => one.Resolved).Distinct()];
+        if (rules.Select(Listed).OfType<string[]>().MinBy(static one => one.Length) is { } values)
         {
             budget.Spend(values.Length / 8);
-            return values.Any(value => Allows(other, value) != false);
+            return values.Any(value => rules.All(rule => Allows(rule, value) != false));
         }
 
-        if (one.IsCombined)
+        if (rules.Where(static one => one.IsCombined).MinBy(static one => one.IsChoice) is { } combined)
         {
-            using Budget.Level level = budget.Enter();
-            budget.Spend(one.Parts.Length);
-            if (!_overlaps.TryAdd((one, other), true)) { return _overlaps[(one, other)]; }
-            return _overlaps[(one, other)] = one.IsChoice
-                ? one.Parts.Any(part => MayOverlap(part, other, objectsOverlap))
-                : one.Parts.All(part => MayOverlap(part, other, objectsOverlap));
+            JsonRule[] rest = Array.FindAll(rules, one => one != combined);
+            return combined.IsChoice
+                ? combined.Parts.Any(part => MayOverlap([.. rest, part], depth + 1))
+                : MayOverlap([.. rest, .. combined.Parts], depth + 1);
         }
 
-        return (one.Kind, other.Kind) switch
+        string[] types =
+        [
+            .. rules.Where(static one => Types.Contains(one.Kind) && one.Keywords.Has("type"))
+                .Select(Family).Distinct(),
+        ];
+        if (types.Length > 1 || rules.Any(static one => one.Kind == "false")) { return false; }
+        rules = Array.FindAll(rules, one => types.Contains(Family(one)));
+        return types switch
         {
-            ("false", _) or (_, "false") => false,
-            ("number" or "integer", "number" or "integer") =>
-                Math.Max(Lowest(one), Lowest(other)) <= Math.Min(Highest(one), Highest(other)),
-            ("string", "string") => Fits(one, other, "Length") && Fits(other, one, "Length"),
-            ("array", "array") => Fits(one, other, "Items") && Fits(other, one, "Items"),
-            ("object", "object") => objectsOverlap(one, other),
-            _ => !Types.Contains(one.Kind) || !Types.Contains(other.Kind),
+            ["number"] => rules.Max(Lowest) <= rules.Min(Highest),
+            ["string"] => Fits("minLength", "maxLength"),
+            ["array"] => Fits("minItems", "maxItems"),
+            ["object"] => rules.SelectMany(static one => one.Keywords.Set("required")).Distinct()
+                .All(name => MayOverlap([.. rules.Select(one => one.Keywords.Property(name))], depth + 1)),
+            _ => true,
         };
 
-        static bool Fits(JsonRule low, JsonRule high, string size) =>
-            !((double?)low.Keywords[$"min{size}"] > (double?)high.Keywords[$"max{size}"]);
+        static string Family(JsonRule rule) => rule.Kind == "integer" ? "number" : rule.Kind;
+
+        bool Fits(string min, string max) =>
+            !(rules.Max(one => (double?)one.Keywords[min]) > rules.Min(one => (double?)one.Keywords[max]));
     }
 
     private static bool? AllowsString(JsonKeywords keywords, string value)

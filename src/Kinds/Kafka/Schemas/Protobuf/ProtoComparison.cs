@@ -14,7 +14,7 @@ internal sealed class ProtoComparison(ProtoFile readerFile, ProtoFile writerFile
     {
         Budget.Spend(reader.Fields.Count + writer.Fields.Count + writer.Nested.Count + writer.Extensions.Count);
         IEnumerable<string> fields = reader.Fields.Keys.Union(writer.Fields.Keys).SelectMany(number =>
-            (reader.Fields.GetValueOrDefault(number), writer.Fields.GetValueOrDefault(number)) switch
+            (Find(readerFile, reader, number), Find(writerFile, writer, number)) switch
             {
                 ({ } read, { } written) => CompareFields(read, written),
                 ({ Proto.Label: FieldLabel.Required } read, null) =>
@@ -34,6 +34,10 @@ internal sealed class ProtoComparison(ProtoFile readerFile, ProtoFile writerFile
     }
 
     private static (string, int) Slot(ProtoField extension) => (extension.Proto.Extendee, extension.Proto.Number);
+
+    // A field can become an extension with the same number, and the reverse.
+    private static ProtoField? Find(ProtoFile file, ProtoMessage message, int number) =>
+        message.Fields.GetValueOrDefault(number) ?? file.Extensions.GetValueOrDefault((message.FullName, number));
 
     // An enum of proto2 drops the numbers that it does not declare.
     private static bool HoldsAllValues(ProtoField reader, ProtoField writer) =>

@@ -39,8 +39,12 @@ internal sealed class ProtoSchema : IParsedSchema
 
     public bool IsDescriptor => _file.IsDescriptor;
 
-    public bool HasAmbiguousIndexes =>
-        !Indexes(senderNormalizes: false).SequenceEqual(ProtoIndexes.Of(_file.Root, static _ => true));
+    public IEnumerable<int> DescriptorIndexes => ProtoIndexes.Of(_file.Root, static _ => true);
+
+    public bool HasAmbiguousIndexes => !Indexes(senderNormalizes: false).SequenceEqual(DescriptorIndexes);
+
+    public bool HasGeneratedMessages =>
+        _file.Declared.OfType<ProtoMessage>().Any(static one => one.IsCounted && (one.IsMapEntry || one.IsGroup));
 
     public Flaws FindFlaws(SchemaMemory memory) => _file.Flaws;
 

@@ -51,6 +51,8 @@ internal sealed class KafkaMigration(MigrationSides sides, Func<string, bool> is
                 ExitCode.Precondition, "the source has no topic to copy. Check --topics and the user's ACLs.");
         }
 
+        if (Registry is not null) { await Registry.CheckAsync(sides.Source.Id, stop); }
+
         // Another server would accept the topics, and fail only at their records. This request names no topic.
         try
         {
@@ -105,11 +107,17 @@ internal sealed class KafkaMigration(MigrationSides sides, Func<string, bool> is
         await CopySchemasAsync(stop);
         sides.Log("comparing both sides");
         var report = new MigrationReport { Topics = _copied.Count, Schemas = Registry?.Count };
+        UnlistedSchemas? unlisted = Registry is null ? null : new(Registry.Ids);
         report.Differences.AddRange(Registry?.Differences ?? []);
         foreach (StreamPartition partition in _records.Positions.Keys.Order(StreamPartition.Order))
         {
             bool isCompacted = _topics.Compacted.Contains(partition.Topic);
-            await PartitionCheck.CompareAsync(sides, partition, isCompacted, report, stop);
+            await PartitionCheck.CompareAsync(sides, partition, isCompacted, report, unlisted, stop);
+        }
+
+        if (unlisted is not null)
+        {
+            report.Differences.AddRange(await unlisted.FindAsync(id => Registry!.SourceHasAsync(id, stop)));
         }
 
         await Groups.CompareAsync(report, stop);

@@ -38,7 +38,7 @@ internal static class PartitionCheck
     /// <summary>Compares all records, and adds the result to a report.</summary>
     public static async Task CompareAsync(
         MigrationSides sides, StreamPartition partition, bool isCompacted, MigrationReport report,
-        CancellationToken stop)
+        UnlistedSchemas? unlisted, CancellationToken stop)
     {
         if (await WithRangesAsync(sides, partition, FindDifferenceAsync, stop) is { } difference)
         {
@@ -55,7 +55,8 @@ internal static class PartitionCheck
 
             OffsetRange range = copy with { Start = Math.Max(original.Start, copy.Start) };
             RecordComparison found = await RecordComparison.RunAsync(
-                sides.Originals(partition, range, stop), sides.Copies(partition, range, stop), isCompacted);
+                sides.Originals(partition, range, stop), sides.Copies(partition, range, stop), isCompacted,
+                record => unlisted?.Note(partition.Topic, record));
             report.Records += found.Equal;
             report.Expired += range.Start - original.Start;
             return found.Conflict is { } conflict ? $"the records at offset {conflict} differ."

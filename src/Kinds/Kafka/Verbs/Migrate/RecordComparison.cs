@@ -14,7 +14,8 @@ internal readonly record struct RecordComparison(long Equal, long? Conflict, lon
     /// compacted topic may be missing if it is a tombstone, or if a later record has its key.
     /// </summary>
     public static async Task<RecordComparison> RunAsync(
-        IAsyncEnumerable<StreamRecord> source, IAsyncEnumerable<StreamRecord> destination, bool isCompacted)
+        IAsyncEnumerable<StreamRecord> source, IAsyncEnumerable<StreamRecord> destination, bool isCompacted,
+        Action<StreamRecord>? foundEqual = null)
     {
         await using IAsyncEnumerator<StreamRecord> left = source.GetAsyncEnumerator();
         await using IAsyncEnumerator<StreamRecord> right = destination.GetAsyncEnumerator();
@@ -30,6 +31,7 @@ internal readonly record struct RecordComparison(long Equal, long? Conflict, lon
             {
                 if (!AreEqual(record, right.Current)) { return new(equal, record.Offset, missing); }
                 equal++;
+                foundEqual?.Invoke(record);
                 if (key is not null)
                 {
                     unmatched.Remove((true, key.Value));

@@ -6,7 +6,7 @@ namespace Quorate.Kafka.Verbs.Migrate;
 internal readonly record struct VersionName(string Subject, int Number)
 {
     /// <summary>Its path in the API.</summary>
-    public string Path => $"subjects/{Uri.EscapeDataString(Subject)}/versions/{Number}";
+    public string Path => $"{RegistryContents.PathOf("subjects", Subject)}/versions/{Number}";
 
     /// <inheritdoc/>
     public override string ToString() => $"subject {Subject}, version {Number}";
@@ -38,9 +38,13 @@ internal sealed class RegistryContents
     /// <summary>The configuration of each subject, or null if it has none. The empty name has the defaults.</summary>
     public Dictionary<string, JsonObject?> Configs { get; } = [];
 
-    /// <summary>Returns the path of a subject's configuration or mode.</summary>
-    public static string PathOf(string setting, string subject) =>
-        subject.Length == 0 ? setting : $"{setting}/{Uri.EscapeDataString(subject)}";
+    /// <summary>Returns the path of a subject, or of its configuration or mode.</summary>
+    public static string PathOf(string root, string subject) => subject switch
+    {
+        "" => root,
+        "." or ".." => $"{root}/{subject.Replace(".", "%2E", StringComparison.Ordinal)}",
+        _ => $"{root}/{Uri.EscapeDataString(subject)}",
+    };
 
     /// <summary>Reads a registry.</summary>
     public static async Task<RegistryContents> ReadAsync(RegistryLink link, CancellationToken stop)
@@ -105,7 +109,7 @@ internal sealed class RegistryContents
     private async Task ReadSubjectAsync(RegistryLink link, string subject, CancellationToken stop)
     {
         Configs[subject] = (await link.GetAsync(PathOf("config", subject), stop))?.AsObject();
-        string path = $"subjects/{Uri.EscapeDataString(subject)}/versions";
+        string path = $"{PathOf("subjects", subject)}/versions";
 
         // In this order, a version that is registered meanwhile is not taken for a deleted one.
         HashSet<int> all = await ListAsync<int>(link, $"{path}?deleted=true", stop);

@@ -19,12 +19,42 @@ internal sealed class RegistryCopy(RegistryLink source, RegistryLink destination
     /// <summary>What the last copy could not make equal.</summary>
     public List<string> Differences { get; } = [];
 
+    /// <summary>The ids that the source listed at the last copy.</summary>
+    public HashSet<int> Ids { get; private set; } = [];
+
+    /// <summary>Fails if the destination is the source's registry, which must stay unchanged.</summary>
+    public async Task CheckAsync(string? sourceCluster, CancellationToken stop)
+    {
+        string cluster = await destination.ClusterIdAsync(stop) ?? throw new CliException(
+            ExitCode.Precondition, $"{destination.Option} must be Quorate's registry, with all members upgraded.");
+        if (cluster == sourceCluster)
+        {
+            throw new CliException(ExitCode.Usage, $"{destination.Option} names the registry of --from.");
+        }
+
+        _ = await source.GetAsync("config", stop) ?? throw source.NoRegistry();
+        string? other = null;
+        try { other = await source.ClusterIdAsync(stop); }
+        catch (CliException)
+        {
+            // Only Quorate can be both sides, and it answers every user.
+        }
+
+        if (cluster == other)
+        {
+            throw new CliException(ExitCode.Usage, $"{source.Option} and {destination.Option} name the same registry.");
+        }
+    }
+
+    /// <summary>True if the source has a schema with this id.</summary>
+    public Task<bool> SourceHasAsync(int id, CancellationToken stop) => source.HasSchemaAsync(id, stop);
+
     /// <summary>Copies what the destination lacks.</summary>
     public async Task CopyAsync(CancellationToken stop)
     {
         RegistryContents wanted = await ReadAsync(source, stop), present = await ReadAsync(destination, stop);
         Differences.Clear();
-        Count = wanted.Versions.Count;
+        (Count, Ids) = (wanted.Versions.Count, [.. wanted.Versions.Values.Select(static one => one.Id)]);
         await DemandNoConflictAsync(wanted, present, stop);
         List<RegistryVersion> ordered = wanted.InOrder();
         HashSet<VersionName> live =
@@ -110,7 +140,7 @@ internal sealed class RegistryCopy(RegistryLink source, RegistryLink destination
             reference?["version"] = wanted.Find(name)?.Name.Number ?? name.Number;
         }
 
-        string path = $"subjects/{Uri.EscapeDataString(version.Name.Subject)}/versions";
+        string path = $"{PathOf("subjects", version.Name.Subject)}/versions";
         _ = await destination.SendAsync(HttpMethod.Post, path, body, stop) ?? throw destination.NoRegistry();
         _verified.Add(version.Name);
     }

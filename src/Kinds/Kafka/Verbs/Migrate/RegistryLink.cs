@@ -19,6 +19,10 @@ internal sealed class RegistryLink : IDisposable
     private const int MaxResponseBytes = 64 << 20;
     private const int PauseMilliseconds = 250;
 
+    // A subject may have the name "." or "..".
+    private static readonly UriCreationOptions KeepsDots =
+        new() { DangerousDisablePathAndQueryCanonicalization = true };
+
     private readonly Uri[] _urls;
     private readonly TimeSpan _timeout;
     private readonly HttpClient _http;
@@ -46,6 +50,20 @@ internal sealed class RegistryLink : IDisposable
     /// <summary>Returns a response, or null for the status 404.</summary>
     public Task<JsonNode?> GetAsync(string path, CancellationToken stop) => SendAsync(HttpMethod.Get, path, null, stop);
 
+    /// <summary>True if the registry has a schema with this id, even if the user may not read it.</summary>
+    public async Task<bool> HasSchemaAsync(int id, CancellationToken stop)
+    {
+        try { return await GetAsync($"schemas/ids/{id}", stop) is not null; }
+        catch (CliException e) when (e.InnerException is UnauthorizedAccessException) { return true; }
+    }
+
+    /// <summary>Returns the id of the Kafka cluster that stores the schemas, if the registry reports it.</summary>
+    public async Task<string?> ClusterIdAsync(CancellationToken stop)
+    {
+        var scope = (await GetAsync("v1/metadata/id", stop) as JsonObject)?["scope"] as JsonObject;
+        return (scope?["clusters"] as JsonObject)?["kafka-cluster"]?.ToString();
+    }
+
     /// <summary>Sends a request that may be repeated. Returns the response, or null for the status 404.</summary>
     /// <exception cref="RegistryRefusedException">The registry has refused a change.</exception>
     public async Task<JsonNode?> SendAsync(HttpMethod method, string path, JsonObject? body, CancellationToken stop)
@@ -55,7 +73,8 @@ internal sealed class RegistryLink : IDisposable
             string reason;
             try
             {
-                using var request = new HttpRequestMessage(method, new Uri(_urls[_failures % _urls.Length], path));
+                var uri = new Uri(_urls[_failures % _urls.Length].AbsoluteUri + path, in KeepsDots);
+                using var request = new HttpRequestMessage(method, uri);
                 request.Content = body is null ? null
                     : new StringContent(body.ToJsonString(), Encoding.UTF8, "application/vnd.schemaregistry.v1+json");
                 using HttpResponseMessage response = await _http.SendAsync(request, stop);
@@ -74,7 +93,7 @@ internal sealed class RegistryLink : IDisposable
             catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
             {
                 stop.ThrowIfCancellationRequested();
-                reason = e.Message;
+                reason = e is HttpRequestException ? e.GetBaseException().Message : e.Message;
             }
 
             if (waited.Elapsed > _timeout) { throw Failure(ExitCode.CannotConnect, $"it is unavailable: {reason}"); }
@@ -104,9 +123,10 @@ internal sealed class RegistryLink : IDisposable
         if (status == HttpStatusCode.NotFound) { return null; }
         if (status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)
         {
-            throw Failure(
-                ExitCode.Failed,
-                $"access is denied. Check {Option}-user and its rights. {text[..Math.Min(text.Length, 300)]}");
+            string denial = $"access is denied. Check {Option}-user and its rights.";
+            throw new CliException(
+                ExitCode.Failed, $"{Option}: {denial} {TerminalText.Clean(text[..Math.Min(text.Length, 300)])}",
+                new UnauthorizedAccessException());
         }
 
         JsonNode? json;
