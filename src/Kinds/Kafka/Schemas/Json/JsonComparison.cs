@@ -209,7 +209,8 @@ internal sealed class JsonComparison(SchemaMemory memory) : PairComparison<JsonR
 
         IEnumerable<string> Details(int index) => reader.IsChoice
             ? Problems(reader.Parts[index], writer.Parts[index])
-            : reader.Parts.SelectMany(part => Problems(part, writer));
+            : reader.Parts.Where(part => !Reads(part, writer)).SelectMany(part =>
+                Problems(part, Array.Find(writer.Parts, other => other.Kind == part.Kind) ?? writer));
 
         bool Assign(int index, HashSet<int> tried)
         {
