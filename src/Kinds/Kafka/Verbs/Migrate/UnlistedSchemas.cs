@@ -3,7 +3,7 @@ using Quorate.Kafka.Machine.Records;
 
 namespace Quorate.Kafka.Verbs.Migrate;
 
-/// <summary>Finds schemas that records use although the source has not listed them, as it does without rights.</summary>
+/// <summary>Finds schemas that records use, but that the source hides from the user of the migration.</summary>
 /// <param name="listed">The ids that the source has listed.</param>
 internal sealed class UnlistedSchemas(IReadOnlySet<int> listed)
 {
