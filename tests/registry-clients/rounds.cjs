@@ -9,7 +9,7 @@ const schemas = (round) => ({
     fields: [{ name: "item", type: "string" }, { name: `extra${round}`, type: "int", default: 0 }],
   }),
   JSON: JSON.stringify({ type: "object", properties: { item: { type: "string", maxLength: 100 + round } } }),
-  PROTOBUF: `syntax = "proto3"; package shop; message Order { string item = 1; int32 extra = ${round + 1}; }`,
+  PROTOBUF: `syntax = "proto3"; package shop; message Order { string item = 1; int32 f${round} = ${round + 1}; }`,
 });
 
 (async () => {
