@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.Doors.Seeding;
@@ -23,6 +24,7 @@ internal static class ApplyCommand
         var schema = new Option<bool>("--schema") { Description = "Print the JSON schema of seed files, and exit." };
         (EndpointsOption endpoints, Option<double> timeout) =
             (Common.ClusterEndpoints(), Common.Timeout(30, "for a keyspace that is unavailable"));
+        Option<string> format = Common.Format();
         var verb = new Verb(
             "apply",
             "Create the keyspaces, buckets, queues, topics, tables, users and data of a seed file. It shows its plan, "
@@ -30,7 +32,7 @@ internal static class ApplyCommand
             + "change.",
             "quorate apply seed.yaml --dry-run", "quorate apply seed.yaml --user root", "quorate apply --schema")
         {
-            file, dryRun, schema, endpoints, timeout,
+            file, dryRun, schema, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, stop) =>
         {
@@ -57,12 +59,22 @@ internal static class ApplyCommand
                     Timeout = time,
                 };
                 failure = ExitCode.Precondition;
-                (long changes, List<SeedData> data) = await ShowPlanAsync(seed, run, encrypts, output);
+                JsonArray? plan = Common.IsJson(parsed, format) ? [] : null;
+                (long changes, List<SeedData> data) = await ShowPlanAsync(seed, run, encrypts, Show);
                 failure = ExitCode.Failed;
                 if (!parsed.GetValue(dryRun)) { await run.ApplyAsync(data); }
-                await output.WriteLineAsync(changes == 0 ? "Nothing to change."
+                await output.WriteLineAsync(plan is not null
+                    ? new JsonObject { ["dryRun"] = parsed.GetValue(dryRun), ["changes"] = changes, ["plan"] = plan }
+                        .ToJsonString()
+                    : changes == 0 ? "Nothing to change."
                     : parsed.GetValue(dryRun) ? $"Dry run: {Count(changes, "change")} planned, and none applied."
                     : $"Applied {Count(changes, "change")}.");
+
+                void Show(PlanLine line)
+                {
+                    if (plan is not null) { plan.Add((JsonNode)line.ToJson()); }
+                    else { output.WriteLine(line.ToText(seed.Keyspaces.Keys.Max(static name => name.Length))); }
+                }
 
                 RemoteLink Link(string name) =>
                     new(cluster, (access with { Keyspace = name }).Connect(urls), name, time, stop);
@@ -86,14 +98,14 @@ internal static class ApplyCommand
 
     // Returns the number of changes, and the data of which something is missing.
     private static async Task<(long, List<SeedData>)> ShowPlanAsync(
-        SeedFile seed, SeedRun run, bool encrypts, TextWriter output)
+        SeedFile seed, SeedRun run, bool encrypts, Action<PlanLine> show)
     {
         long changes = 0;
         List<SeedData> incomplete = [];
         foreach ((SeedStep step, SeedAction action, string? difference) in await run.PlanAsync(encrypts))
         {
             if (action == SeedAction.None) { continue; }
-            Show(step, action == SeedAction.Create ? $"create {step}" : $"update {step}: {difference}");
+            show(action == SeedAction.Create ? new("create", step) : new("update", step, difference));
             changes++;
         }
 
@@ -103,18 +115,39 @@ internal static class ApplyCommand
             await run.SurveyAsync(data, (entry, state) =>
             {
                 last = entry;
-                if (!state.Exists && ++missing <= MaxListed) { Show(entry, $"create {entry}"); }
-                if (state.Difference is { } why && ++kept <= MaxListed) { Show(entry, $"keep   {entry}: {why}"); }
+                if (!state.Exists && ++missing <= MaxListed) { show(new("create", entry)); }
+                if (state.Difference is { } why && ++kept <= MaxListed) { show(new("keep", entry, why)); }
             });
-            if (missing > MaxListed) { Show(last!, $"create {Count(missing - MaxListed, $"more {last!.Type}")}"); }
-            if (kept > MaxListed) { Show(last!, $"keep   {Count(kept - MaxListed, $"more changed {last!.Type}")}"); }
+            if (missing > MaxListed) { show(new("create", last!) { More = missing - MaxListed }); }
+            if (kept > MaxListed) { show(new("keep", last!) { More = kept - MaxListed }); }
             if (missing > 0) { incomplete.Add(data); }
             changes += missing;
         }
 
         return (changes, incomplete);
+    }
 
-        void Show(SeedStep step, string text) => output.WriteLine(TerminalText.Clean(
-            $"{step.Keyspace.PadRight(seed.Keyspaces.Keys.Max(static name => name.Length))}  {text}"));
+    // With More, it stands for that many steps of the same type that are not listed.
+    private sealed record PlanLine(string Action, SeedStep Step, string? Difference = null)
+    {
+        public long More { get; init; }
+
+        public string ToText(int keyspaceWidth)
+        {
+            string subject = More > 0 ? Count(More, $"more {(Action == "keep" ? "changed " : "")}{Step.Type}")
+                : Difference is null ? $"{Step}"
+                : $"{Step}: {Difference}";
+            return TerminalText.Clean($"{Step.Keyspace.PadRight(keyspaceWidth)}  {Action,-6} {subject}");
+        }
+
+        public JsonObject ToJson()
+        {
+            var json = new JsonObject { ["keyspace"] = Step.Keyspace, ["action"] = Action, ["type"] = Step.Type };
+            if (More > 0) { json["more"] = More; }
+            else { json["name"] = Step.Name; }
+            if (More == 0 && Step.Scope.Length > 0) { json["scope"] = Step.Scope; }
+            if (Difference is not null) { json["difference"] = Difference; }
+            return json;
+        }
     }
 }

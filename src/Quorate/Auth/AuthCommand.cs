@@ -10,11 +10,13 @@ internal static class AuthCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "auth", "Enable or disable authentication, or lock the whole cluster.", "quorate auth lock",
-        "quorate auth enable", "quorate auth status", "quorate auth disable --user root")
+        "auth", "Require authentication in the whole cluster, or in one keyspace.", "quorate auth lock",
+        "quorate auth status", "quorate auth unlock --user root")
     {
         new Verb(
-            "enable", "Enable authentication. Exit code 3 unless a user root exists and has the role root.",
+            "enable",
+            "Enable authentication in one keyspace. To protect all keyspaces, use 'quorate auth lock'. Exit code 3 "
+            + "unless a user root exists and has the role root.",
             "quorate auth enable").With(
             Rpcs.AuthEnable, static _ => new AuthEnableRequest(), static (output, _, _) => output.WriteLine("Authentication Enabled")),
         new Verb(

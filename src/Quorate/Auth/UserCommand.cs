@@ -11,11 +11,11 @@ internal static class UserCommand
 {
     /// <summary>Creates the verb.</summary>
     public static Command Create() => new Verb(
-        "user", "Manage users. Clients must log in after 'quorate auth enable'.",
+        "user", "Manage users and their access keys. Clients must log in after 'quorate auth lock'.",
         "quorate user create alice", "quorate user grant-role alice readers", "quorate kv get greeting --user alice")
     {
         Add(), List(), Get(), Delete(), PasswordCommands.Change(), PasswordCommands.Retire(), GrantRole(), RevokeRole(),
-        AccessKeyCommands.Create("user", "S3, DynamoDB and SQS", KeyspaceRules.DefaultName),
+        AccessKeyCommands.Create(),
     };
 
     private static Verb Add()

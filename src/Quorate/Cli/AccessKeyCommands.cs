@@ -4,27 +4,37 @@ using Google.Protobuf;
 using Quorate.Client.Calls;
 using Quorate.Doors.AccessKeys;
 using Quorate.FrontDoors.Etcd.Protos;
+using Quorate.StateMachines.Cluster;
 using Quorate.StateMachines.Common;
 
 namespace Quorate.Cli;
 
-/// <summary><c>quorate KIND key create|list|expire|delete</c>, and the same under <c>quorate user</c>.</summary>
+/// <summary><c>quorate user key create|list|expire|delete</c>, and its other spellings.</summary>
 internal static class AccessKeyCommands
 {
     private const string Never = "never";
 
-    /// <summary>Creates the command.</summary>
+    /// <summary>Creates <c>user key</c>.</summary>
+    public static Command Create() => Create(
+        "user", KeyspaceRules.DefaultName,
+        "Manage the access keys with which S3, DynamoDB, SQS and SNS clients sign requests. A key has the permissions "
+        + "of its user. For a key of a keyspace's own user, add --keyspace.");
+
+    /// <summary>Creates a released spelling of <c>user key --keyspace KIND</c>, which the help does not list.</summary>
     /// <param name="parent">The command that it belongs to.</param>
-    /// <param name="title">The protocol's name.</param>
-    /// <param name="kind">The kind of the keyspace, if its name is not that of the parent.</param>
-    public static Command Create(string parent, string title, string? kind = null) => new Verb(
-        "key",
-        $"Manage the access keys with which {title} clients sign requests. A key has the permissions of its user.",
-        $"quorate {parent} key create alice", $"quorate {parent} key list")
+    /// <param name="kind">The kind of the keyspace.</param>
+    public static Command CreateAlias(string parent, string kind)
     {
-        CreateKey(parent, kind ?? parent), List(parent, kind ?? parent), Expire(parent, kind ?? parent),
-        Delete(parent, kind ?? parent),
-    };
+        Command command = Create(parent, kind, $"The same as 'quorate user key' with --keyspace {kind}.");
+        command.Hidden = true;
+        return command;
+    }
+
+    private static Verb Create(string parent, string kind, string description) =>
+        new("key", description, $"quorate {parent} key create alice", $"quorate {parent} key list")
+        {
+            CreateKey(parent, kind), List(parent, kind), Expire(parent, kind), Delete(parent, kind),
+        };
 
     private static Verb CreateKey(string parent, string kind)
     {

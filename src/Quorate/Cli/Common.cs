@@ -9,12 +9,12 @@ namespace Quorate.Cli;
 internal static class Common
 {
     /// <summary><c>--format text|json</c>.</summary>
-    public static Option<string> Format()
+    public static Option<string> Format(string standard = "text")
     {
         var option = new Option<string>("--format", "-f")
         {
-            Description = "Output format. Default: text.",
-            DefaultValueFactory = _ => "text",
+            Description = $"Output format. Default: {standard}.",
+            DefaultValueFactory = _ => standard,
             HelpName = "text|json",
         };
         option.AcceptOnlyFromAmong("text", "json");

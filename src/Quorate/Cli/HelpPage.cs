@@ -36,9 +36,10 @@ internal sealed class HelpPage : SynchronousCommandLineAction
         Wrap(output, "", command.Description ?? "");
         output.WriteLine();
         Section(output, "Usage", Usages(parseResult.CommandResult), usage => output.WriteLine($"  {usage}"));
-        int width = command.Subcommands.Select(static one => one.Name.Length).DefaultIfEmpty().Max();
+        Command[] listed = [.. command.Subcommands.Where(static one => !one.Hidden)];
+        int width = listed.Select(static one => one.Name.Length).DefaultIfEmpty().Max();
         var root = command as GroupedCommands;
-        foreach (IGrouping<string?, Command> group in command.Subcommands.GroupBy(one => root?.HeadingOf(one)))
+        foreach (IGrouping<string?, Command> group in listed.GroupBy(one => root?.HeadingOf(one)))
         {
             Section(
                 output, group.Key ?? "Commands", group,

@@ -21,6 +21,7 @@ internal static class Suggestions
         ("subscribe tail", ["consume", "stream consume"]),
         ("topic topics kafka", ["stream"]),
         ("amqp rabbitmq", ["queue"]),
+        ("access-key access-keys", ["user key"]),
         ("bucket buckets object objects", ["s3"]),
         ("table tables", ["dynamodb"]),
         ("node nodes", ["member"]),
@@ -37,26 +38,29 @@ internal static class Suggestions
     {
         if (word == "help") { return Question(["--help"]); }
         word = word.ToLowerInvariant();
+        if (parent is RootCommand && word is ("txn" or "tx")) { return Question(["transaction", "kv txn"]); }
         string[] paths = [.. PathsBelow(parent)];
         IEnumerable<string> meanings = Synonyms
             .Where(one => one.Words.Split(' ').Contains(word)).SelectMany(static one => one.Meanings);
         string[] candidates = [word, word.TrimEnd('s'), .. meanings];
         if (candidates.FirstOrDefault(paths.Contains) is { } meant) { return Question([meant]); }
 
-        // Below a command, a deeper one is about something else: 'queue delete' is not 'queue vhost delete'.
+        // Below a command, a deeper one is about something else: 'backup run' is not 'backup schedule run'.
         string[] deeper = parent is RootCommand
             ? [.. paths.Where(path => path.EndsWith($" {word}", StringComparison.Ordinal)).Take(MostShown)]
             : [];
-        return Question(deeper.Length > 0 ? deeper : Closest(word, parent.Subcommands.Select(static one => one.Name)));
+        return Question(deeper.Length > 0 ? deeper : Closest(word, Listed(parent).Select(static one => one.Name)));
     }
 
     /// <summary>Returns " Did you mean X?" for an unknown option, or an empty text.</summary>
     public static string ForOption(string flag, IEnumerable<string> names) => Question(Closest(flag, names));
 
+    private static IEnumerable<Command> Listed(Command parent) => parent.Subcommands.Where(static one => !one.Hidden);
+
     // Subcommands come before their own subcommands.
-    private static IEnumerable<string> PathsBelow(Command command) => command.Subcommands
+    private static IEnumerable<string> PathsBelow(Command command) => Listed(command)
         .Select(static one => one.Name)
-        .Concat(command.Subcommands.SelectMany(PathsBelow, static (one, below) => $"{one.Name} {below}"));
+        .Concat(Listed(command).SelectMany(PathsBelow, static (one, below) => $"{one.Name} {below}"));
 
     private static string Question(string[] meant)
     {

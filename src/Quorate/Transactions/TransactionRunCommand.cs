@@ -26,14 +26,15 @@ internal static class TransactionRunCommand
                 "The id for a request that has none. Repeat it to learn an unknown outcome. Default: a random id.",
             HelpName = "text",
         };
+        Option<string> format = Common.Format("json");
         var verb = new Verb(
             "run",
             "Commit conditions and operations in several keyspaces atomically. The command sends a request of POST "
-            + "/v1/transactions, repeats it until its outcome is known, and prints the answer as JSON. Exit code 3 if "
-            + "a condition is false, 5 if the outcome is unknown.",
+            + "/v1/transactions, repeats it until its outcome is known, and prints the answer. Exit code 3 if a "
+            + "condition is false, 5 if the outcome is unknown.",
             "quorate transaction run order.json", "quorate transaction run order.json --id order-4711")
         {
-            file, id, endpoints, timeout,
+            file, id, endpoints, timeout, format,
         };
         verb.SetAction(async (parsed, stop) =>
         {
@@ -44,12 +45,36 @@ internal static class TransactionRunCommand
             CallEnd<BytesValue> end =
                 await TransactionRpc.SendAsync(client.Typed.Calls, request, onlyReads: false, wait, stop);
             BytesValue answer = end.Answer ?? throw Explain(end, usedId);
-            parsed.InvocationConfiguration.Output.Write(answer.Value.ToStringUtf8());
-            return JsonElement.Parse(answer.Value.Span, TransactionRpc.Limits).TryGetProperty("committed", out _)
-                ? (int)ExitCode.Ok
-                : (int)ExitCode.Precondition;
+            JsonElement outcome = JsonElement.Parse(answer.Value.Span, TransactionRpc.Limits);
+            parsed.InvocationConfiguration.Output.Write(Common.IsJson(parsed, format)
+                ? answer.Value.ToStringUtf8()
+                : string.Concat(LinesOf(outcome).Select(static line => $"{TerminalText.Clean(line)}\n")));
+            return outcome.TryGetProperty("committed", out _) ? (int)ExitCode.Ok : (int)ExitCode.Precondition;
         });
         return verb;
+    }
+
+    private static IEnumerable<string> LinesOf(JsonElement outcome)
+    {
+        yield return outcome.TryGetProperty("error", out JsonElement error) ? $"{error.GetProperty("message")}"
+            : outcome.TryGetProperty("repeated", out _) ? "Committed by an earlier request with this id."
+            : "Committed.";
+        if (outcome.TryGetProperty("resultsOmitted", out _)) { yield return "The results are too large to be shown."; }
+        foreach (JsonElement part in Items("parts"))
+        {
+            yield return $"{part.GetProperty("keyspace")}: {part.GetProperty("results").GetRawText()}";
+        }
+
+        foreach (JsonElement failed in Items("failed"))
+        {
+            string place = failed.TryGetProperty("condition", out JsonElement condition)
+                ? $"if[{condition}]"
+                : $"then[{failed.GetProperty("operation")}]";
+            yield return $"{failed.GetProperty("keyspace")}: parts[{failed.GetProperty("part")}].{place} is false";
+        }
+
+        JsonElement[] Items(string name) =>
+            outcome.TryGetProperty(name, out JsonElement list) ? [.. list.EnumerateArray()] : [];
     }
 
     private static CliException Explain(CallEnd<BytesValue> end, string id)

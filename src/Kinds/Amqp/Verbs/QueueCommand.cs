@@ -12,6 +12,7 @@ internal static class QueueCommand
         "quorate queue list", "quorate queue peek orders.dead", "quorate queue import definitions.json")
     {
         CreateCommand.Create(),
+        DeleteCommand.Create(),
         InspectCommands.List(),
         InspectCommands.Describe(),
         InspectCommands.Peek(),

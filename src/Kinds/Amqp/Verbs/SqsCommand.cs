@@ -4,14 +4,15 @@ using Quorate.Cli;
 
 namespace Quorate.Amqp.Verbs;
 
-/// <summary><c>quorate sqs</c>.</summary>
+/// <summary><c>quorate sqs</c>, a released spelling that the help does not list.</summary>
 internal static class SqsCommand
 {
     /// <summary>Creates the command.</summary>
     public static Command Create() => new Verb(
-        "sqs", "Administer the access of SQS clients. Without --keyspace, the commands use the keyspace amqp.",
-        "quorate sqs key create alice", "quorate sqs key list")
+        "sqs", "For the queues of SQS, see 'quorate queue', and for access keys 'quorate user key'.",
+        "quorate queue list", "quorate user key list")
     {
-        AccessKeyCommands.Create("sqs", "SQS", AmqpKind.Machine.Name),
+        Hidden = true,
+        Subcommands = { AccessKeyCommands.CreateAlias("sqs", AmqpKind.Machine.Name) },
     };
 }

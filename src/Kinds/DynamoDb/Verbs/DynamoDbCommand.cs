@@ -10,10 +10,10 @@ internal static class DynamoDbCommand
 {
     /// <summary>Creates the command.</summary>
     public static Command Create() => new Verb(
-        "dynamodb", "Administer a DynamoDB keyspace. Without --keyspace, the commands use the keyspace dynamodb.",
-        "quorate dynamodb key create alice", "quorate dynamodb key list")
+        "dynamodb", "Measure a server of the DynamoDB API. For access keys, see 'quorate user key'.",
+        "quorate dynamodb bench put")
     {
-        AccessKeyCommands.Create("dynamodb", "DynamoDB"),
+        AccessKeyCommands.CreateAlias("dynamodb", "dynamodb"),
         new SignedBenchCommand(new DynamoDbDoorKind(), "table", 256, static plan => new ItemLoad(plan)).Create(),
     };
 }

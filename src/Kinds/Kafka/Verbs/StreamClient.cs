@@ -35,7 +35,10 @@ internal sealed class StreamClient(
     public string LoginOptions { get; init; } = "--user or --cert";
 
     /// <summary>Opens a connection through the client port. Default: null, it connects to Kafka ports.</summary>
-    public Func<Stream>? Tunnel { get; init; }
+    public Func<Stream>? Tunnel { get; set; }
+
+    /// <summary>Returns a <see cref="Tunnel"/> or null. It is called once if no Kafka port has ever answered.</summary>
+    public Func<CancellationToken, Task<Func<Stream>?>>? FindTunnel { get; set; }
 
     /// <summary>True if the server that answered last serves that.</summary>
     public bool Serves(short key, short version) => _link?.Serves(key, version) == true;
@@ -45,6 +48,26 @@ internal sealed class StreamClient(
     public override async Task<T> AskAsync<T>(
         short key, short version, Action<WireWriter> write, Func<WireReader, T> read, CancellationToken stop,
         TimeSpan more = default)
+    {
+        (var findTunnel, FindTunnel) = (FindTunnel, null);
+        try
+        {
+            return await RetryAsync(key, version, write, read, more, stop);
+        }
+        catch (CliException e) when (e.Code == ExitCode.CannotConnect && findTunnel is not null)
+        {
+            Tunnel = await findTunnel(stop);
+            if (Tunnel is null) { throw; }
+            return await RetryAsync(key, version, write, read, more, stop);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _link?.Dispose();
+
+    private async Task<T> RetryAsync<T>(
+        short key, short version, Action<WireWriter> write, Func<WireReader, T> read, TimeSpan more,
+        CancellationToken stop)
     {
         long end = Environment.TickCount64 + (long)(timeout + more).TotalMilliseconds;
         bool isRepeatable = key is not (TopicCalls.CreateTopics or TopicCalls.DeleteTopics);
@@ -64,7 +87,7 @@ internal sealed class StreamClient(
                     _link = await (Tunnel is null
                         ? StreamLink.ConnectAsync(server, tls, user, time.Token)
                         : StreamLink.OverAsync(Tunnel(), server, time.Token));
-                    await _cluster.CheckAsync(server, _link, time.Token);
+                    if (Tunnel is null) { await _cluster.CheckAsync(server, _link, time.Token); }
                 }
 
                 wasThere = true;
@@ -112,9 +135,6 @@ internal sealed class StreamClient(
             await Task.Delay(PauseMilliseconds, stop);
         }
     }
-
-    /// <inheritdoc/>
-    public void Dispose() => _link?.Dispose();
 
     private void Drop()
     {

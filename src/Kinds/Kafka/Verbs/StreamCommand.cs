@@ -9,7 +9,7 @@ internal static class StreamCommand
     /// <summary>Creates the command.</summary>
     public static Command Create() => new Verb(
         "stream",
-        "Manage Kafka topics and consumer groups, and produce and consume records. Connects to --kafka-listen.",
+        "Manage Kafka topics and consumer groups, and produce and consume records.",
         "seq 5 | quorate stream produce numbers", "quorate stream consume numbers --from-beginning",
         "quorate stream lag")
     {

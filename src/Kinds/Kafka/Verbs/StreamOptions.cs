@@ -25,19 +25,19 @@ internal static class StreamOptions
     /// <summary>The variable that names Kafka ports.</summary>
     public const string Variable = KafkaDoorKind.EndpointsVariable;
 
-    private const string Default = "kafka://127.0.0.1:9092";
+    private const string LocalHost = "127.0.0.1";
 
     private static string? KafkaPorts => Environment.GetEnvironmentVariable(Variable) is [_, ..] urls ? urls : null;
 
     /// <summary>Adds the shared options and the action to a command.</summary>
     public static Verb Runs(this Verb verb, Func<StreamRun, Task> action)
     {
-        var endpoints = new EndpointsOption(hasKeyspace: false)
+        var endpoints = new EndpointsOption(defaultKeyspace: KafkaKind.Machine.Name)
         {
-            Description = "Comma-separated addresses of Kafka listeners: URL, HOST:PORT, HOST or PORT. "
-                + "Use kafkas:// for TLS, or http:// and https:// for the client port. "
-                + $"Default: {Variable}, QUORATE_ENDPOINTS, or {Default}.",
-            DefaultValueFactory = static _ => KafkaPorts ?? EndpointsOption.FromVariable ?? Default,
+            Description = "Comma-separated addresses of client ports or of Kafka listeners: URL, HOST:PORT, HOST or "
+                + "PORT. With authentication, a client port needs the role root. Use kafkas:// for a Kafka listener "
+                + $"with TLS. Default: {Variable}, QUORATE_ENDPOINTS, or {LocalHost}.",
+            DefaultValueFactory = static _ => "",
         };
         endpoints.Aliases.Add("--endpoint");
         (Option<double> timeout, Option<string> format) = (Common.Timeout(), Common.Format());
@@ -46,14 +46,28 @@ internal static class StreamOptions
         verb.Add(format);
         verb.SetAction(async (parsed, stop) =>
         {
-            (string text, TimeSpan time) = (parsed.GetValue(endpoints)!, Common.TimeoutOf(parsed, timeout));
-            bool isInherited = parsed.GetResult(endpoints) is not { Implicit: false } && KafkaPorts is null
-                && EndpointsOption.FromVariable is not null;
-            using ClientPortRoute? route = isInherited || text.Split("://") is ["http" or "https", _, ..]
-                ? new(Common.EndpointUris(parsed, endpoints), endpoints.Access(parsed), time)
-                : null;
-            ServerUrl? local = isInherited ? Servers(parsed, endpoints, Default)[0] : null;
-            Func<Stream>? tunnel = route is null ? null : await route.OpenAsync(local, stop);
+            TimeSpan time = Common.TimeoutOf(parsed, timeout);
+            bool namesKeyspace = endpoints.NamesKeyspace(parsed);
+            string? named = parsed.GetResult(endpoints) is { Implicit: false } ? parsed.GetValue(endpoints)
+                : namesKeyspace ? null
+                : KafkaPorts;
+            string text = named ?? EndpointsOption.FromVariable ?? LocalHost;
+            bool isInherited = named is null && EndpointsOption.FromVariable is not null;
+            bool isClientPort = namesKeyspace || isInherited || text.Split("://") is ["http" or "https", _, ..];
+            if (namesKeyspace && text.Split("://") is ["kafka" or "kafkas", _, ..])
+            {
+                throw new CliException(
+                    ExitCode.Usage,
+                    "A Kafka listener serves only its own keyspace. Omit --keyspace, or name a client port.");
+            }
+
+            using ClientPortRoute? route = !isClientPort && text.Contains("://", StringComparison.Ordinal)
+                ? null
+                : new(
+                    Common.EndpointUris(Common.TypedName(parsed, endpoints), text, endpoints.HasTls(parsed)),
+                    endpoints.Access(parsed), time);
+            ServerUrl? local = isInherited && !namesKeyspace ? Servers(parsed, endpoints, LocalHost)[0] : null;
+            Func<Stream>? tunnel = isClientPort ? await route!.OpenAsync(local, stop) : null;
             ImmutableArray<ServerUrl> servers =
                 tunnel is not null ? Servers(parsed, endpoints, text, AddressForm.Client)[..1]
                 : local is not null ? [local]
@@ -61,6 +75,7 @@ internal static class StreamOptions
             using var client = new StreamClient(servers, endpoints.Tls(parsed) ?? new(), endpoints.User(parsed), time)
             {
                 Tunnel = tunnel,
+                FindTunnel = isClientPort || route is null ? null : route.TryOpenAsync,
             };
             try
             {

@@ -10,10 +10,11 @@ internal static class S3Command
 {
     /// <summary>Creates the command.</summary>
     public static Command Create() => new Verb(
-        "s3", "Administer an S3 keyspace. Without --keyspace, the commands use the keyspace s3.",
-        "quorate s3 key create alice", "quorate s3 key list")
+        "s3", "Administer an S3 keyspace. Without --keyspace, the commands use the keyspace s3. "
+        + "For access keys, see 'quorate user key'.",
+        "quorate s3 status", "quorate s3 check")
     {
-        AccessKeyCommands.Create("s3", "S3"),
+        AccessKeyCommands.CreateAlias("s3", "s3"),
         StorageCommands.Status(),
         StorageCommands.Check(),
         StorageCommands.GiveUp(),

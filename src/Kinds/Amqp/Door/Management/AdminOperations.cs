@@ -37,6 +37,8 @@ internal static class AdminOperations
 
     public static AdminOperation Create { get; } = new("create", TopologyCalls.DeclareQueueAsync, Changes: true);
 
+    public static AdminOperation Delete { get; } = new("delete", TopologyCalls.DeleteQueueAsync, Changes: true);
+
     public static AdminOperation Purge { get; } = new("purge", QueueMessages.PurgeAsync, Changes: true);
 
     public static AdminOperation Redrive { get; } = new("redrive", QueueMessages.RedriveAsync, Changes: true);
@@ -62,7 +64,8 @@ internal static class AdminOperations
 
     /// <summary>All of them, as <c>quorate queue</c> sends them to the client port.</summary>
     public static IEnumerable<KindCommand> Commands =>
-        OfConsole.AddRange(Create, ListVirtualHosts, AddVirtualHost, DeleteVirtualHost, Export, Import, CheckImport)
+        OfConsole.AddRange(Create, Delete, ListVirtualHosts, AddVirtualHost, DeleteVirtualHost)
+            .AddRange(Export, Import, CheckImport)
             .Select(static operation => new KindCommand(operation.Name, request => ServeAsync(operation, request))
             {
                 IsForEveryUser = !operation.TakesFile,

@@ -22,6 +22,17 @@ internal static class TopologyCalls
         await call.RunAsync(call.VirtualHost(), batch => batch.DeleteQueue(call.Queue().Name, ifUnused, ifEmpty))
             .ConfigureAwait(false);
 
+    /// <summary>Deletes the target for the command line, and reports the number of its ready messages.</summary>
+    public static async ValueTask DeleteQueueAsync(AdminCall call)
+    {
+        (QueueDefinition queue, bool ifUnused, bool ifEmpty) =
+            (call.Queue(), call.Flag("ifUnused"), call.Flag("ifEmpty"));
+        OpResult result = await call.RunAsync(
+            queue.VirtualHost, batch => batch.DeleteQueue(queue.Name, ifUnused, ifEmpty)).ConfigureAwait(false);
+        new JsonObject { ["vhost"] = queue.VirtualHost, ["name"] = queue.Name, ["ready"] = result.Numbers[0] }
+            .WriteTo(call.Json);
+    }
+
     public static async ValueTask DeclareExchangeAsync(AdminCall call, string name)
     {
         (string host, string type) = (call.VirtualHost(), call.Required("type"));
