@@ -30,6 +30,11 @@ public static partial class FeatureLevel
     /// <summary>An object from a multipart upload that names no checksum has CRC64NVME.</summary>
     public const int DefaultChecksums = SixthRelease;
 
+    // The console.
+
+    /// <summary>A member's report has its dead letters, and the reads, retries and refusals of transactions.</summary>
+    public const int ConsoleDetails = SixthRelease;
+
     // Resets.
 
     /// <summary>A reset can roll back to a savepoint, and knows which consumers are still connected.</summary>

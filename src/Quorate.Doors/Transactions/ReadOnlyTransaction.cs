@@ -43,6 +43,8 @@ internal sealed class ReadOnlyTransaction(
             {
                 return outcome;
             }
+
+            driver.Meter.NoteRetry();
         }
 
         return null;

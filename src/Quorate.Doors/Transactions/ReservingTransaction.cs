@@ -26,6 +26,7 @@ internal sealed class ReservingTransaction
     private ShardId? _refusedBy; // The shard whose lock or gate has ended the last attempt.
     private TransactionTrace? _trace;
     private TransactionOutcome? _last;
+    private bool _hasTried;
 
     /// <summary>False from the start of a release until its shards have answered it in time.</summary>
     public bool IsSettled { get; private set; } = true;
@@ -78,6 +79,8 @@ internal sealed class ReservingTransaction
     public async Task<TransactionOutcome> CommitAsync(
         AttemptId id, ImmutableArray<PlannedPart> parts, IReadOnlySet<ShardId> dependent)
     {
+        if (_hasTried) { _driver.Meter.NoteRetry(); }
+        _hasTried = true;
         if (_reservation is not null) { await _reservation.StopAsync().ConfigureAwait(false); }
         IDictionary<ShardId, Settlement>? reserved = _reservation?.Held;
         TimeSpan maxWait = TimeSpan.FromMilliseconds(reserved is null ? 0 : TransactionLimits.StaleMilliseconds);

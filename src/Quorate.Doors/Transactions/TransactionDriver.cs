@@ -22,6 +22,12 @@ internal sealed record TransactionRequest(Func<ValueTask<TransactionPlan>> Plan)
     /// </summary>
     public Func<ValueTask<TransactionPlan>>? PlanReserved { get; init; }
 
+    /// <summary>False if the caller counts the outcome in the meter. Default: true.</summary>
+    public bool IsCounted { get; init; } = true;
+
+    /// <summary>True if the meter is to count it as a read.</summary>
+    public bool IsRead { get; init; }
+
     /// <summary>The client's id for it.</summary>
     public ClientId? Client { get; init; }
 
@@ -98,7 +104,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         if (trace is not null) { request.OnTraced?.Invoke(trace.Span); }
         TransactionOutcome outcome = await RunAttemptsAsync(request, trace).ConfigureAwait(false);
         request.Memory?.End();
-        Meter.NoteOutcome(outcome, scheduler.GetElapsedTime(began));
+        if (request.IsCounted) { Meter.NoteOutcome(outcome, scheduler.GetElapsedTime(began), request.IsRead); }
         _ = trace?.EndAsync(outcome);
         return outcome;
     }
@@ -196,6 +202,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
             }
 
             if (!outcome.IsTransient || !await wait.PauseAsync(locked: null).ConfigureAwait(false)) { return outcome; }
+            Meter.NoteRetry();
             if (outcome.Status != TransactionStatus.Conflict || plan?.Refusal is not null) { plan = null; }
         }
     }

@@ -17,6 +17,11 @@ internal sealed class TransactionMeter() : CallMeter("transaction", Endings.Leng
     public static readonly ImmutableArray<string> Endings =
         ["committed", "condition_failed", "refused", "conflict", "unavailable", "unknown", "repeated"];
 
+    /// <summary>The words for the values of <see cref="TransactionDetail"/>.</summary>
+    public static readonly ImmutableArray<string> DetailNames =
+        ["read", "retries", "invalid", "missing", "too_large", "denied", "no_space", "duplicate"];
+
+    private readonly long[] _details = new long[DetailNames.Length];
     private long _attempts;
 
     /// <summary>Takes the transactions that are traced; null if tracing is off.</summary>
@@ -24,6 +29,9 @@ internal sealed class TransactionMeter() : CallMeter("transaction", Endings.Leng
 
     /// <summary>The transactions with each of the <see cref="Endings"/>, and then the attempts.</summary>
     public IEnumerable<long> Counts => Endings.Select((_, i) => Ended(i)).Append(Volatile.Read(ref _attempts));
+
+    /// <summary>The count for each of the <see cref="DetailNames"/>.</summary>
+    public IEnumerable<long> Details => DetailNames.Select((_, i) => Volatile.Read(ref _details[i]));
 
     /// <summary>The word by which metrics and traces name an outcome.</summary>
     public static string WordOf(TransactionOutcome outcome) => Endings[EndingOf(outcome)];
@@ -71,8 +79,22 @@ internal sealed class TransactionMeter() : CallMeter("transaction", Endings.Leng
     /// <summary>Counts an attempt.</summary>
     public void NoteAttempt() => Interlocked.Increment(ref _attempts);
 
+    /// <summary>Counts that a transaction runs again.</summary>
+    public void NoteRetry() => Note(TransactionDetail.Retry);
+
     /// <summary>Counts a transaction that has ended.</summary>
-    public void NoteOutcome(TransactionOutcome outcome, TimeSpan took) => Note(EndingOf(outcome), took);
+    /// <param name="outcome">How it has ended.</param>
+    /// <param name="took">Its duration.</param>
+    /// <param name="isRead">True if it only reads.</param>
+    /// <param name="reason">The reason of a refusal, if the caller knows more than the outcome says.</param>
+    public void NoteOutcome(
+        TransactionOutcome outcome, TimeSpan took, bool isRead = false, TransactionDetail? reason = null)
+    {
+        int ending = EndingOf(outcome);
+        Note(ending, took);
+        if (isRead && Endings[ending] == "committed") { Note(TransactionDetail.Read); }
+        if (Endings[ending] == "refused") { Note(reason ?? ReasonOf(outcome.Status)); }
+    }
 
     /// <summary>Writes what it has counted.</summary>
     public void Write(MetricsText page)
@@ -90,6 +112,16 @@ internal sealed class TransactionMeter() : CallMeter("transaction", Endings.Leng
         page.Begin("quorate_transaction_duration_seconds", "histogram", "Transaction latency, with all attempts.");
         page.Histogram("quorate_transaction_duration_seconds", Bounds, counts, sum);
     }
+
+    private void Note(TransactionDetail detail) => Interlocked.Increment(ref _details[(int)detail]);
+
+    private static TransactionDetail ReasonOf(TransactionStatus refusal) => refusal switch
+    {
+        TransactionStatus.Invalid => TransactionDetail.Invalid,
+        TransactionStatus.Denied => TransactionDetail.Denied,
+        TransactionStatus.NoSpace => TransactionDetail.NoSpace,
+        _ => TransactionDetail.Duplicate,
+    };
 
     private static int EndingOf(TransactionOutcome outcome) => Endings.IndexOf(outcome.Status switch
     {

@@ -10,7 +10,9 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Quorate.Doors.Common;
 using Quorate.Doors.Host;
 using Quorate.Doors.Limits;
+using Quorate.Doors.Metrics;
 using Quorate.Doors.Traces;
+using Quorate.Rpc.Metrics;
 using Quorate.Rpc.Routing;
 
 namespace Quorate.Rpc;
@@ -22,17 +24,17 @@ internal sealed class JsonGateway
 
     private readonly RpcService _service;
     private readonly int _maxBodyBytes;
-    private readonly RequestTraces? _traces;
+    private readonly DoorMeters _meters;
     private readonly CallRouter? _router;
 
     /// <param name="service">Serves the RPCs.</param>
     /// <param name="maxMessageBytes">Largest message, as over gRPC.</param>
-    /// <param name="traces">Takes the requests that are traced; null: none is.</param>
+    /// <param name="meters">Counts the requests, and takes those that are slow or traced.</param>
     /// <param name="router">Has other members serve what this one does not show; null: nobody does.</param>
-    public JsonGateway(RpcService service, int maxMessageBytes, RequestTraces? traces, CallRouter? router = null)
+    public JsonGateway(RpcService service, int maxMessageBytes, DoorMeters meters, CallRouter? router = null)
     {
         _service = service;
-        _traces = traces;
+        _meters = meters;
         _router = router;
 
         // Base64 makes four bytes of three; names and quotes fit in the overhead that the limit holds already.
@@ -105,6 +107,7 @@ internal sealed class JsonGateway
                 && !await throttle.TryHoldAsync(turn, bytes: 0, TimeSpan.MaxValue, call.Stop))
             {
                 Refuse(context, RpcErrors.TooManyRequests);
+                Record(context, rpc, begun, RpcErrors.TooManyRequests, subject);
                 return;
             }
 
@@ -144,7 +147,24 @@ internal sealed class JsonGateway
             throttle?.Count(sent: result.Parts?.Size ?? context.Response.BodyWriter.UnflushedBytes);
         }
 
-        if (_traces is not null && _traces.Wants(context.Request.Headers.TraceParent, subject.Times, out ActivityContext parent)) { _traces.Add(Trace(context, rpc, begun, parent, result.Error, subject)); }
+        Record(context, rpc, begun, result.Error, subject);
+    }
+
+    private void Record(HttpContext context, UnaryRpc rpc, long begun, RpcError? error, MessageSubject subject)
+    {
+        RpcMeter twin = _meters.Of(rpc.Path);
+        CallOutcome outcome = RpcMeter.OutcomeOf(error?.Status ?? GrpcStatus.OK);
+        if (_meters.OfRoute(rpc.JsonPath!, twin.Writes, twin.Waits).Record(outcome, begun) is not null
+            && _meters.Slow.TryEnter())
+        {
+            _meters.Slow.Recent.Add(Trace(context, rpc, begun, parent: default, error, subject).Request);
+        }
+
+        if (_meters.Slow.Traces is { } traces
+            && traces.Wants(context.Request.Headers.TraceParent, subject.Times, out ActivityContext parent))
+        {
+            traces.Add(Trace(context, rpc, begun, parent, error, subject));
+        }
     }
 
     // To OpenTelemetry it is a request of HTTP (semantic conventions 1.45, "HTTP server").

@@ -27,10 +27,10 @@ internal sealed class KeyspaceDoor : IAsyncDisposable
         Calls = new KeyspaceCalls(options.Keyspace, meters.Called);
         Grpc = new GrpcAdaptor(
             Service, options.MaxRequestBytes + OverheadBytes, meters, router, rpc => keys?.DirectPathOf(Service, rpc));
-        Gateway = new JsonGateway(Service, options.MaxRequestBytes + OverheadBytes, options.Slow.Traces, router);
+        Gateway = new JsonGateway(Service, options.MaxRequestBytes + OverheadBytes, meters, router);
         _router = new DoorRouter(
             Gateway,
-            new TransactionRoute(Service.Served),
+            new TransactionRoute(Service.Served, meters),
             new StatusPages(
                 Service, new MetricsPage(Service, options, meters), meters.Health,
                 new MetricsAccess(options, (ofDefault ?? this).Service.Admin)),

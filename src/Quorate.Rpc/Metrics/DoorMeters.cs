@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Quorate.Doors.Metrics;
 using Quorate.Doors.Traces;
 
 namespace Quorate.Rpc.Metrics;
@@ -8,6 +9,7 @@ namespace Quorate.Rpc.Metrics;
 internal sealed class DoorMeters
 {
     private readonly ConcurrentDictionary<string, RpcMeter> _rpcs = new(concurrencyLevel: 1, capacity: 4, StringComparer.Ordinal); // By path.
+    private readonly ConcurrentDictionary<string, HttpCallMeter> _routes = new(1, capacity: 1, StringComparer.Ordinal);
     private readonly RpcTable _table;
     private long _receivedBytes;
     private long _sentBytes;
@@ -20,7 +22,8 @@ internal sealed class DoorMeters
     public IEnumerable<RpcMeter> All => _table.ByPath.Keys.Concat(_table.StreamsByPath.Keys).Select(Of);
 
     /// <summary>Of those that were called, or asked about, so far; each time anew.</summary>
-    public IEnumerable<RpcMeter> Called => _rpcs.Select(static rpc => rpc.Value);
+    public IEnumerable<CallMeter> Called =>
+        _rpcs.Select(static rpc => (CallMeter)rpc.Value).Concat(_routes.Select(static route => route.Value));
 
     /// <summary>Calls that took long or were refused.</summary>
     public SlowRequests Slow { get; }
@@ -36,6 +39,10 @@ internal sealed class DoorMeters
 
     /// <summary>Of one that is served.</summary>
     public RpcMeter Of(string path) => _rpcs.GetOrAdd(path, static (key, meters) => meters.NewMeter(key), this);
+
+    /// <summary>The meter of a JSON route. These are separate, because etcd's gRPC metrics omit them.</summary>
+    public HttpCallMeter OfRoute(string path, bool writes, bool waits) =>
+        _routes.GetOrAdd(path, static (key, kind) => new(key, kind.writes, kind.waits), (writes, waits));
 
     /// <summary>A message came.</summary>
     public void CountReceived(RpcMeter rpc, int bytes)

@@ -78,7 +78,8 @@ internal sealed class RpcMeter : CallMeter
     /// <summary>A message went.</summary>
     public void CountSent() => Interlocked.Increment(ref _sent);
 
-    private static CallOutcome OutcomeOf(GrpcStatus status) => status switch
+    /// <summary>The outcome of a call that has ended with a status.</summary>
+    public static CallOutcome OutcomeOf(GrpcStatus status) => status switch
     {
         GrpcStatus.OK => CallOutcome.Ok,
         GrpcStatus.Canceled or GrpcStatus.DeadlineExceeded => CallOutcome.Canceled,

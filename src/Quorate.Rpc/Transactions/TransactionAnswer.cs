@@ -25,8 +25,12 @@ internal sealed record TransactionAnswer(int Status, ReadOnlyMemory<byte> Body)
     /// <summary>The JSON. Each piece is valid until the caller takes the next.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Pieces { get; private init; } = Slices(Body);
 
+    /// <summary>The error that the JSON reports, if any.</summary>
+    public TransactionError? Error { get; private init; }
+
     /// <summary>The answer for an error.</summary>
-    public static TransactionAnswer Of(TransactionError error) => Of(error.Status, BodyOf(error));
+    public static TransactionAnswer Of(TransactionError error) =>
+        Of(error.Status, BodyOf(error)) with { Error = error };
 
     /// <summary>The answer for the outcome of a request that was planned.</summary>
     /// <param name="request">The request.</param>
@@ -49,7 +53,7 @@ internal sealed record TransactionAnswer(int Status, ReadOnlyMemory<byte> Body)
         else if (error is null) { body["parts"] = PartsOf(request, results, plannerOf); }
         if (error is not null || results.Sum(static one => one.Result.Bytes.Length) <= RequestMemory.SmallBytes)
         {
-            return Of(error?.Status ?? 200, body);
+            return Of(error?.Status ?? 200, body) with { Error = error };
         }
 
         return new(200, Body: default)

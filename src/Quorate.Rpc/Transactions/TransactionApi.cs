@@ -121,6 +121,7 @@ internal sealed class TransactionApi(
 
     private async ValueTask<TransactionAnswer> RunAsync(RequestedTransaction request, TransactionCall call)
     {
+        long began = scheduler.GetTimestamp();
         ClientId? id = request.Identify();
         (TransactionOutcome outcome, TransactionError? error) =
             await CommitAsync(request, id, call, isLinearizable: false).ConfigureAwait(false);
@@ -131,14 +132,23 @@ internal sealed class TransactionApi(
             (outcome, error) = await CommitAsync(request, id, call, isLinearizable: true).ConfigureAwait(false);
         }
 
-        if (error is not null) { return TransactionAnswer.Of(error); }
         if (outcome.Status == TransactionStatus.Done
             && !call.AdmitsResults(outcome.Results.Sum(static result => (long)result.Bytes.Length)))
         {
             outcome = outcome with { Results = [] };
         }
 
-        return TransactionAnswer.Of(request, outcome, planning.PlannerOf);
+        TransactionAnswer answer =
+            error is null ? TransactionAnswer.Of(request, outcome, planning.PlannerOf) : TransactionAnswer.Of(error);
+
+        // A question about an idempotency key is not a transaction of the client.
+        if (request.Key is not { Epoch: null })
+        {
+            bool isRead = answer.Error is null && request.Parts.All(OnlyReads);
+            driver.Meter.NoteOutcome(outcome, scheduler.GetElapsedTime(began), isRead, answer.Error?.Reason);
+        }
+
+        return answer;
     }
 
     private TransactionError? ProblemOf(List<PlannedPart> parts) =>
@@ -172,6 +182,7 @@ internal sealed class TransactionApi(
         TransactionOutcome outcome = await driver.RunAsync(new(() => PlanAsync(isReserved: false))
         {
             PlanReserved = () => PlanAsync(isReserved: true),
+            IsCounted = false, // One request can take several runs.
             Client = id,
             Registry = ShardId.First,
             Memory = call.Memory,

@@ -16,6 +16,18 @@ internal sealed record TransactionError(int Status, string Code, string Message)
     /// <summary>The current epoch of the request's idempotency key, if the request had another one.</summary>
     public int? Epoch { get; init; }
 
+    /// <summary>The reason under which the console counts it, if it is a refusal.</summary>
+    public TransactionDetail Reason => Status switch
+    {
+        401 or 403 => TransactionDetail.Denied,
+        413 => TransactionDetail.TooLarge,
+        422 => TransactionDetail.Duplicate,
+        507 => TransactionDetail.NoSpace,
+        _ => Status == 404 || MissingTarget.In(this) is not null
+            ? TransactionDetail.Missing
+            : TransactionDetail.Invalid,
+    };
+
     public static TransactionError Invalid(string message) => new(400, "invalid", message);
 
     public static TransactionError Unauthenticated(string message) => new(401, "unauthenticated", message);

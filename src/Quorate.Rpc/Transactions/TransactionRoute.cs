@@ -1,10 +1,13 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.IO.Pipelines;
+using System.Net;
 using Microsoft.AspNetCore.Http;
 using Quorate.Doors.Common;
 using Quorate.Doors.Host;
 using Quorate.Doors.Limits;
+using Quorate.Doors.Metrics;
+using Quorate.Rpc.Metrics;
 using Quorate.Rpc.Routing;
 using Quorate.StateMachines.Transactions;
 
@@ -12,7 +15,8 @@ namespace Quorate.Rpc.Transactions;
 
 /// <summary>The HTTP side of <see cref="TransactionApi"/> and <see cref="MessageApi"/>.</summary>
 /// <param name="served">The default keyspace, for the node's doors and memory.</param>
-internal sealed class TransactionRoute(ServedKeyspace served)
+/// <param name="meters">Counts the requests.</param>
+internal sealed class TransactionRoute(ServedKeyspace served, DoorMeters meters)
 {
     /// <summary>The path on the client port.</summary>
     public const string Path = "/v1/transactions";
@@ -48,7 +52,9 @@ internal sealed class TransactionRoute(ServedKeyspace served)
         memory.Input = context.Features.Get<InputWindow.Turn>();
         try
         {
+            long begun = CallMeter.Begin();
             TransactionAnswer answer = await AnswerAsync(context, memory);
+            Record(context, answer, begun);
             memory.Requests.Shrink(0);
             HttpResponse response = context.Response;
             response.StatusCode = answer.Status;
@@ -111,6 +117,20 @@ internal sealed class TransactionRoute(ServedKeyspace served)
             }
 
             body.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+        }
+    }
+
+    // An error's message may quote keys, so the slow requests get only its code.
+    private void Record(HttpContext context, TransactionAnswer answer, long begun)
+    {
+        string path = context.Request.Path.Value!;
+        bool receives = Actions.TryGetValue(path, out MessageAction action) && action == MessageAction.Receive;
+        HttpCallMeter meter = meters.OfRoute(path, writes: path == Path, waits: receives);
+        if (meter.Record(HttpCallMeter.OutcomeOf(answer.Status), begun) is { } took && meters.Slow.TryEnter())
+        {
+            ConnectionInfo from = context.Connection;
+            string client = from.RemoteIpAddress is { } address ? $"{new IPEndPoint(address, from.RemotePort)}" : "";
+            meters.Slow.Recent.Add(new("etcd", path, [], took, answer.Error?.Code ?? "ok", client, "", Times: null));
         }
     }
 

@@ -49,7 +49,7 @@ public sealed record KafkaServerOptions : ConnectionDoorOptions
 /// </summary>
 /// <param name="options">The options.</param>
 internal sealed class KafkaServer(KafkaServerOptions options)
-    : ConnectionDoor<KafkaKeyspace>(options), IShardDoor, IResetDoor
+    : ConnectionDoor<KafkaKeyspace>(options), IShardDoor, IResetDoor, IDeadLetterDoor
 {
     private static readonly TimeSpan AdvertiseInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
@@ -67,6 +67,9 @@ internal sealed class KafkaServer(KafkaServerOptions options)
     /// <inheritdoc/>
     public override void WriteMetrics(MetricsText page, string? keyspace) =>
         StreamMetrics.Write(page, Keyspaces.Where(served => keyspace is null || served.Name == keyspace));
+
+    /// <inheritdoc/>
+    public IEnumerable<DeadLetterCount> CountDeadLetters() => Keyspaces.SelectMany(StreamMetrics.CountDeadLetters);
 
     /// <inheritdoc/>
     public override async Task<ReadOnlyMemory<byte>?> ServeAsync(

@@ -69,6 +69,12 @@ public static class KeyRoutes
                 ?? DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, "'key64' must name a key, in base64.");
         }
 
+        if (keys is EtcdKeys && question.Delimiter.Length > 0)
+        {
+            return hidden ?? DashboardAnswer.Refuse(
+                StatusCodes.Status400BadRequest, "Only a Redis keyspace takes 'delimiter64'.");
+        }
+
         // Each kind refuses one route without asking for a login.
         if (hidden is not null && path == (keys is EtcdKeys ? "keys/edit" : "keys/versions")) { return hidden; }
         request = request.For(question.Keyspace);

@@ -41,11 +41,11 @@ internal sealed class CallCounts(IReadOnlyList<IFrontDoor> doors)
     public JsonObject? Syncs(RecentCounts recent) =>
         recent.Since(SyncName) is var (grown, _) && grown[0] > 0 ? AddTimes(new JsonObject { ["count"] = grown[0] }, grown, i => Math.Min(Math.ScaleB(1, i + 4) / 1000, _longestSync.TotalMilliseconds)) : null;
 
-    /// <summary>The calls that came in the last ten seconds.</summary>
+    /// <summary>The most frequent calls of the last ten seconds.</summary>
     public JsonObject ToJson(RecentCounts recent, int most)
     {
         var calls = new JsonObject();
-        foreach ((string name, CallMeter _) in _calls)
+        foreach ((string name, CallMeter _) in _calls.OrderByDescending(call => recent.Since(call.Name)?.Grown[0]))
         {
             if (recent.Since(name) is not var (grown, seconds) || grown[0] == 0) { continue; }
             calls[name] = AddTimes(new JsonObject { ["rate"] = Rate(grown[0], seconds), ["failed"] = Rate(grown[1], seconds) }, grown, MillisecondsOf);
@@ -64,10 +64,11 @@ internal sealed class CallCounts(IReadOnlyList<IFrontDoor> doors)
         double writes = 0;
         foreach ((string name, CallMeter meter) in _calls)
         {
-            if (meter.Waits || recent.Since(name, RecentCounts.Shortest) is not var (grown, seconds)) { continue; }
+            if (recent.Since(name, RecentCounts.Shortest) is not var (grown, seconds)) { continue; }
             requests += grown[0] / seconds;
             failed += grown[1] / seconds;
             writes += meter.Writes ? grown[0] / seconds : 0;
+            if (meter.Waits) { continue; } // The duration of a long poll says nothing about the server.
             for (int i = Heads; i < grown.Length; i++) { sum[i - Heads] += grown[i]; }
         }
 

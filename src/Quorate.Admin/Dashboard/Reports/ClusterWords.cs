@@ -144,6 +144,13 @@ internal static class ClusterWords
             Add($"throttled-{throttling.Key}", "warn", $"{text}, so its clients are throttled", "keyspaces");
         }
 
+        // This is only a note, because a retry queue holds dead letters in normal operation.
+        foreach ((string keyspace, long count, string page) in DeadLetterReport.Sum(nodes))
+        {
+            string letters = count == 1 ? "1 dead letter" : FormattableString.Invariant($"{count:#,0} dead letters");
+            Add($"dead-letters-{keyspace}", "info", $"the keyspace {keyspace} holds {letters}", page);
+        }
+
         foreach ((int i, (SafetyLevel level, string check, string text)) in
             (SeenVerdict.Read(nodes)?.Findings ?? []).Index())
         {

@@ -37,6 +37,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
     private readonly RecentCounts _recent = new();
     private readonly KeyspaceReport _keyspaces = new(node);
     private readonly TransactionRates _transactions = new();
+    private readonly DeadLetterReport _deadLetters = new();
 
     /// <summary>The clock of the node's timers.</summary>
     public MemberClock Time => node.Time;
@@ -97,7 +98,7 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
         if (Host?.Slow.Traces is { } traces) { report["traces"] = new JsonArray([.. traces.Recent.After(isSameRun ? asked.Traces : 0).Select(static trace => TraceReport.Of(trace.Number, trace.Item))]); }
         if (node.Level >= FeatureLevel.TransactionReports && Host is { } host)
         {
-            report[TransactionRates.Part] = _transactions.Report(host.Transactions, Environment.TickCount64);
+            report[TransactionRates.Part] = _transactions.Report(host.Transactions, Environment.TickCount64, node.Level);
         }
 
         if (node.Level >= SafetyQuestion.Level && Host?.Doors.OfType<RpcServer>().FirstOrDefault() is { } door)
@@ -143,6 +144,12 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
         }
 
         if (node.Level >= FeatureLevel.KeyspaceLimits) { self["keyspaces"] = _keyspaces.Make(Environment.TickCount64); }
+        if (node.Level >= FeatureLevel.ConsoleDetails
+            && _deadLetters.Make(Doors, Environment.TickCount64) is { Count: > 0 } deadLetters)
+        {
+            self[DeadLetterReport.Field] = deadLetters;
+        }
+
         if (calls.Syncs(_recent) is { } syncs) { self["sync"] = syncs; }
         if (names.Records.GetValueOrDefault(node.Node) is { } record)
         {

@@ -32,6 +32,12 @@ internal static class TenantView
         self["groups"] = Copy(node.Object("groups"), SeesShard);
         self["calls"] = Copy(node.Object("calls"), name => name.Split(' ') is [_, var keyspace, ..] && sees(keyspace));
         if (node.ContainsKey("keyspaces")) { self["keyspaces"] = Copy(node.Object("keyspaces"), sees); }
+        JsonObject dead = node.Object(DeadLetterReport.Field);
+        if (Copy(dead, number => sees(dead[number].Text("keyspace"))) is { Count: > 0 } own)
+        {
+            self[DeadLetterReport.Field] = own;
+        }
+
         if (ProblemsOf(node, sees) is { Count: > 0 } problems) { self["problems"] = problems; }
         return new()
         {

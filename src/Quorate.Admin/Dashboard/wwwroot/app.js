@@ -1,5 +1,5 @@
 // The shell: menu, the line that says how the cluster is, the page, and what is there for all pages.
-import { html, render, useEffect, useRef } from "./view.js";
+import { html, render, useEffect, useRef, useState } from "./view.js";
 import { kindPages } from "./kinds.js";
 import { live, start, useLive } from "./live.js";
 import { pages } from "./pages.js";
@@ -26,7 +26,6 @@ function App() {
   useEffect(() => {
     document.title = `${page.title} · Quorate`;
     scrollTo(0, 0);
-    document.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
   }, [page]);
   useShortcuts([
     ...known.map((one) => ({ keys: `g ${one.key}`, text: one.title, run: () => { location.hash = link(one.path); main.current.focus(); } })),
@@ -36,12 +35,7 @@ function App() {
 
   return html`
     <a class="skip" href="#main" onClick=${(event) => { event.preventDefault(); main.current.focus(); }}>Skip to content</a>
-    <nav aria-label="Pages">
-      <p class="brand"><img src="icon.svg" alt="" width="20" height="20" /> Quorate</p>
-      ${known.map((one) => html`
-        <a key=${one.path} class=${one.path} href=${link(one.path)} aria-current=${one === page ? "page" : undefined}>
-          <${Icon} of=${one.path} /><span>${one.title}</span>${one.protocols && html` <small>${one.protocols}</small>`}</a>`)}
-    </nav>
+    <${Menu} known=${known} page=${page} />
     <div class="content">
       <header>
         ${problem ? html`<${Trouble} />` : html`<${Summary} state=${state} />`}
@@ -52,6 +46,22 @@ function App() {
       </main>
     </div>
     <${Announcer} />`;
+}
+
+// A phone has room for three pages, which include the current one. "More" unfolds the others.
+function Menu({ known, page }) {
+  const [isOpen, setOpen] = useState(false);
+  const first = known.slice(0, known.indexOf(page) < 3 ? 3 : 2);
+  return html`<nav aria-label="Pages" class=${isOpen ? "open" : ""}>
+    <p class="brand"><img src="icon.svg" alt="" width="20" height="20" /> Quorate</p>
+    ${known.map((one) => html`
+      <a key=${one.path} class=${`${one.path} ${one === page || first.includes(one) ? "" : "folded"}`}
+        href=${link(one.path)} aria-current=${one === page ? "page" : undefined} onClick=${() => setOpen(false)}>
+        <${Icon} of=${one.path} /><span>${one.title}</span>
+        ${one.protocols && html` <small>${one.protocols}</small>`}</a>`)}
+    ${known.length > 0 && html`<button class="more" aria-expanded=${String(isOpen)} onClick=${() => setOpen(!isOpen)}>
+      <${Icon} of="more" />${isOpen ? "Less" : "More"}</button>`}
+  </nav>`;
 }
 
 // While no member responds, the state has no shards. The pages of their keyspaces must stay, with their open forms.

@@ -29,6 +29,9 @@ internal sealed record KeyQuestion(string Keyspace, int Database, byte[] Key, by
     /// <summary>The position in the page of the one element to which <see cref="Most"/> applies.</summary>
     public long? Element { get; init; }
 
+    /// <summary>A list counts the keys that have these bytes after the prefix by folder. Empty: it lists all.</summary>
+    public byte[] Delimiter { get; init; } = [];
+
     /// <summary>Reads it; or says what is wrong, all of it.</summary>
     public static (KeyQuestion? Question, DashboardAnswer? Refusal) Read(JsonElement body)
     {
@@ -39,6 +42,7 @@ internal sealed record KeyQuestion(string Keyspace, int Database, byte[] Key, by
             body.TryGetProperty("values", out JsonElement values) && values.ValueKind == JsonValueKind.True)
         {
             Element = Number(body, "element", 0, int.MaxValue, problems),
+            Delimiter = Bytes(body, "delimiter64", problems),
         };
         return problems.Count == 0 ? (question, null) : (null, DashboardAnswer.Refuse(StatusCodes.Status400BadRequest, string.Join(' ', problems)));
     }

@@ -52,6 +52,13 @@ internal static class QueueMetrics
         }
     }
 
+    /// <summary>Counts the ready dead letters in all queues of a keyspace.</summary>
+    public static long CountDeadLetters(QueueKeyspace keyspace)
+    {
+        using IReadView? view = keyspace.ReadNow();
+        return view is null ? 0 : QueueQueries.AllCounts(view).Sum(static counts => counts.ReadyDeadLetters);
+    }
+
     private static void Write(MetricsText page, Gauge gauge, Figures of)
     {
         (string, string) keyspace = ("keyspace", of.Keyspace);

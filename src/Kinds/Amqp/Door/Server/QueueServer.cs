@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
 using Quorate.Amqp.Machine;
+using Quorate.Doors.Dashboard;
 using Quorate.Doors.Host;
 using Quorate.Doors.Metrics;
 using Quorate.Node.Logging;
+using Quorate.Raft;
 
 namespace Quorate.Amqp.Door.Server;
 
@@ -21,7 +23,7 @@ internal sealed record QueueOptions : ConnectionDoorOptions
 /// The door of message queues. A client that it cannot serve at all is disconnected without a reply, because its
 /// protocol is not known yet. AMQP and SQS clients then connect again.
 /// </summary>
-internal sealed class QueueServer(QueueOptions options) : ConnectionDoor<QueueKeyspace>(options)
+internal sealed class QueueServer(QueueOptions options) : ConnectionDoor<QueueKeyspace>(options), IDeadLetterDoor
 {
     private readonly QueueOptions _options = options;
 
@@ -43,6 +45,13 @@ internal sealed class QueueServer(QueueOptions options) : ConnectionDoor<QueueKe
         _options.Node.Keyspaces.All
             .Where(map => map.Machine == AmqpKind.Machine.Id && (keyspace ?? map.Name) == map.Name)
             .Select(map => KeyspaceOf(map.Name)));
+
+    /// <inheritdoc/>
+    public IEnumerable<DeadLetterCount> CountDeadLetters() => _options.Node.Keyspaces.All
+        .Where(map => map.Machine == AmqpKind.Machine.Id && _options.Node.StatusOf(map.Shard)?.Role == Role.Leader)
+        .Select(map => new DeadLetterCount(
+            map.Name, map.Shard, QueueMetrics.CountDeadLetters(KeyspaceOf(map.Name)),
+            $"queues/{map.Name}?sort=deadLetters"));
 
     /// <inheritdoc/>
     protected override QueueKeyspace Open(string name) => new(_options.Node, name)

@@ -166,6 +166,7 @@ internal static class ItemTransactions
         using var routes = new ShardRetry(call);
         var request = new TransactionRequest(() => new(Plan(routes, writes)))
         {
+            IsRead = isRead,
             Client = invocation is null ? null : new ClientId(invocation.Id, invocation.Request),
 
             // A table that is created again moves the first item, while the other tables keep the first commit.

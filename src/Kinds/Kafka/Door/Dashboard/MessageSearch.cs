@@ -31,12 +31,18 @@ internal static class MessageSearch
         registry?.DefaultRequestHeaders.ConnectionClose = false;
         using RecordDecoder? decoder = registry is null ? null : new(call, registry, MaxPageBytes / limit);
         var format = new MessageFormat(call.Question.Text("filter"), MaxPageBytes / limit, decoder);
-        List<PartitionScan> scans = await PlanAsync(call, position, format).ConfigureAwait(false);
+        StreamTopic topic = await call.Client.TopicAsync(call.Question.Required("topic"), makes: false, call.Stop)
+            .ConfigureAwait(false);
+        TailRanges? tail = call.Question.Flag("follow")
+            ? await TailRanges.PlanAsync(call, topic, format).ConfigureAwait(false)
+            : null;
+        List<PartitionScan> scans = tail?.Scans ?? await PlanAsync(call, topic, position, format).ConfigureAwait(false);
         List<FoundMessage> page;
         await Searches.WaitAsync(call.Stop).ConfigureAwait(false);
         try
         {
-            page = await SearchAsync(scans, limit, position == StreamPosition.Latest).ConfigureAwait(false);
+            page = await SearchAsync(scans, limit, isBackward: tail is null && position == StreamPosition.Latest)
+                .ConfigureAwait(false);
             if (decoder is not null) { await DecodeAsync(decoder, page).ConfigureAwait(false); }
         }
         finally
@@ -52,7 +58,8 @@ internal static class MessageSearch
         };
         if (decoder is { HasFailed: true }) { answer["hasUndecoded"] = true; }
         JsonNode[] left = [.. scans.Where(static scan => scan.From < scan.Until).Select(RangeOf)];
-        if (left.Length > 0) { answer["next"] = new JsonArray(left); }
+        if (tail is not null) { tail.AddTo(answer); }
+        else if (left.Length > 0) { answer["next"] = new JsonArray(left); }
         if (scans.Find(static scan => scan.HiddenFrom is not null) is { HiddenFrom: { } offset } blocked)
         {
             answer["hidden"] = new JsonObject
@@ -84,10 +91,8 @@ internal static class MessageSearch
     };
 
     private static async Task<List<PartitionScan>> PlanAsync(
-        StreamCall call, StreamPosition position, MessageFormat format)
+        StreamCall call, StreamTopic topic, StreamPosition position, MessageFormat format)
     {
-        StreamTopic topic = await call.Client.TopicAsync(call.Question.Required("topic"), makes: false, call.Stop)
-            .ConfigureAwait(false);
         var after = new Dictionary<int, (long From, long Until)>();
         foreach (StreamQuestion range in call.Question.List("after"))
         {

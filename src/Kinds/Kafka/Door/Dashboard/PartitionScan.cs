@@ -52,6 +52,9 @@ internal sealed class PartitionScan(StreamCall call, StreamPartition partition, 
     /// <summary>The offset from which an open transaction hid the records at the last fetch, or null.</summary>
     public long? HiddenFrom { get; private set; }
 
+    /// <summary>The offset at which a fetch has returned nothing, or null.</summary>
+    public long? EmptyAt { get; private set; }
+
     /// <summary>Returns up to <paramref name="limit"/> matches in the order of the search.</summary>
     /// <param name="limit">The maximum number of matches.</param>
     /// <param name="mayContinue">Asked after each step. The first step is always taken, so the range shrinks.</param>
@@ -133,7 +136,9 @@ internal sealed class PartitionScan(StreamCall call, StreamPartition partition, 
         }
 
         // An empty response means that the rest was compacted away, or belongs to an open transaction.
-        return fetched.Next > offset ? fetched.Next : Until;
+        if (fetched.Next > offset) { return fetched.Next; }
+        EmptyAt = offset;
+        return Until;
     }
 
     private async Task SearchAsync(

@@ -35,8 +35,11 @@ internal sealed class StreamOverview(
         List<StreamTopic> topics = allTopics.FindAll(one => Matches(one.Name));
         StreamTopic? topic = allTopics.Find(one => one.Name == openTopic);
         List<string> allGroups = await client.GroupNamesAsync(stop).ConfigureAwait(false);
-        string[] names =
-            [.. allGroups.Where(Matches).Take(MaxRankedGroups).Union(allGroups.Where(one => one == openGroup))];
+
+        // Only a group's offsets and assignments show whether it consumes a topic, so its name does not matter then.
+        bool listsConsumers = call.Question.Flag("consumers");
+        List<string> candidates = listsConsumers ? allGroups : allGroups.FindAll(Matches);
+        string[] names = [.. candidates.Take(MaxRankedGroups).Union(allGroups.Where(one => one == openGroup))];
         var groups = new List<(StreamGroup Group, Offsets Committed)>();
         foreach (StreamGroup one in await client.GroupsAsync(names, stop, allowsRefusals: true).ConfigureAwait(false))
         {
@@ -55,7 +58,8 @@ internal sealed class StreamOverview(
             await client.SizesAsync(partitions, stop).ConfigureAwait(false));
         JsonObject[] groupRows =
         [
-            .. groups.Where(one => Matches(one.Group.Name)).Select(one => overview.Row(one.Group, one.Committed))
+            .. groups.Where(one => !listsConsumers && Matches(one.Group.Name))
+                .Select(one => overview.Row(one.Group, one.Committed))
                 .OrderByDescending(static row => (long?)row["lag"] ?? 0).Take(MaxRows),
         ];
         var answer = new JsonObject
@@ -68,6 +72,14 @@ internal sealed class StreamOverview(
             ["moreGroups"] = Math.Max(0, allGroups.Count(Matches) - MaxRows),
         };
         if (topic is not null) { answer["topic"] = await overview.DetailsAsync(call, topic).ConfigureAwait(false); }
+        if (topic is not null && listsConsumers)
+        {
+            answer["topic"]!["consumers"] = new JsonArray([.. groups
+                .Select(one => overview.ConsumerRow(topic, one.Group, one.Committed)).OfType<JsonObject>()
+                .OrderByDescending(static row => (long?)row["lag"] ?? 0)]);
+            answer["topic"]!["uncheckedGroups"] = allGroups.Count - names.Length;
+        }
+
         if (groups.Find(one => one.Group.Name == openGroup) is ({ } group, { } committed))
         {
             answer["group"] = await overview.DetailsAsync(call, group, committed).ConfigureAwait(false);
@@ -111,6 +123,23 @@ internal sealed class StreamOverview(
             row["topics"] = string.Join(", ", places.Select(static one => one.Topic).Distinct().Take(10));
         }
 
+        return row;
+    }
+
+    // Returns null if the group does not consume the topic. A partition without a committed offset has no known lag.
+    private JsonObject? ConsumerRow(StreamTopic topic, StreamGroup group, Offsets committed)
+    {
+        StreamPartition[] places = Array.FindAll(PlacesOf(committed), one => one.Topic == topic.Name);
+        int members = group.Members.Count(member => member.Partitions.Exists(one => one.Topic == topic.Name));
+        if (places.Length + members == 0) { return null; }
+        var row = new JsonObject
+        {
+            ["name"] = group.Name,
+            ["state"] = group.State,
+            ["members"] = members,
+            ["committed"] = places.Length,
+        };
+        if (places.Length > 0) { row["lag"] = places.Sum(one => LagOf(one, committed[one])); }
         return row;
     }
 

@@ -27,6 +27,14 @@ internal sealed class StreamQuestion(JsonElement body)
             && number >= min && number <= max ? number
         : throw Invalid($"'{name}' must be an integer from {min} to {max}.");
 
+    /// <summary>Returns a Boolean; false if it is missing.</summary>
+    public bool Flag(string name) => Field(name)?.ValueKind switch
+    {
+        null or JsonValueKind.False => false,
+        JsonValueKind.True => true,
+        _ => throw Invalid($"'{name}' must be true or false."),
+    };
+
     /// <summary>Returns the partition's number, or null if it is missing.</summary>
     public int? Partition() => (int?)Number("partition", max: int.MaxValue);
 

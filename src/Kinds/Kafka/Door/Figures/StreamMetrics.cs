@@ -1,5 +1,6 @@
 using System.Globalization;
 using Quorate.Core;
+using Quorate.Doors.Dashboard;
 using Quorate.Doors.Metrics;
 using Quorate.Kafka.Door.Consumers;
 using Quorate.Raft;
@@ -27,8 +28,7 @@ internal static class StreamMetrics
             static topic => topic.Bytes);
         WriteTopics(
             "quorate_stream_dead_letters", "gauge", "Records in a topic whose name ends with .dead-letters.",
-            static topic => topic.Partitions.Sum(static partition => partition.Next - partition.Start),
-            suffix: DeadLetterRecords.Suffix);
+            RecordsOf, suffix: DeadLetterRecords.Suffix);
         page.Begin(
             Lag, "gauge", "Consumer group lag on a topic, in records. For a change topic, it counts revisions.");
         foreach ((string keyspace, StreamFigures figures, (string, string)[] labels) in all)
@@ -65,6 +65,18 @@ internal static class StreamMetrics
         }
     }
 
+    /// <summary>Counts the dead letters in those shards of a keyspace that this member leads.</summary>
+    public static IEnumerable<DeadLetterCount> CountDeadLetters(KafkaKeyspace keyspace) =>
+        from led in Read(keyspace)
+        let count = led.Figures.Topics
+            .Where(topic => !topic.IsChanges && topic.Name.EndsWith(DeadLetterRecords.Suffix, StringComparison.Ordinal))
+            .Sum(RecordsOf)
+        select new DeadLetterCount(
+            led.Keyspace, led.Shard, count, $"streams/{led.Keyspace}?find={DeadLetterRecords.Suffix}");
+
+    private static long RecordsOf(TopicFigures topic) =>
+        topic.Partitions.Sum(static partition => partition.Next - partition.Start);
+
     private static IEnumerable<ShardFigures> Read(KafkaKeyspace keyspace)
     {
         if (!keyspace.Exists || keyspace.Find() is not { } first) { yield break; }
@@ -80,9 +92,12 @@ internal static class StreamMetrics
                 : StreamFigures.Read(topics, partitions, sharded!.SlotsOf(shard));
             (string, string)[] label =
                 sharded is null ? [] : [("shard", shard.Value.ToString(CultureInfo.InvariantCulture))];
-            yield return new(keyspace.Name, figures, [("keyspace", keyspace.Name), .. label]);
+            yield return new(keyspace.Name, figures, [("keyspace", keyspace.Name), .. label]) { Shard = shard };
         }
     }
 
-    private sealed record ShardFigures(string Keyspace, StreamFigures Figures, (string, string)[] Labels);
+    private sealed record ShardFigures(string Keyspace, StreamFigures Figures, (string, string)[] Labels)
+    {
+        public ShardId Shard { get; init; }
+    }
 }

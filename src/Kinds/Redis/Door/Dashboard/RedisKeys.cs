@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text;
@@ -20,7 +21,7 @@ namespace Quorate.Redis.Door;
 /// </summary>
 internal sealed class RedisKeys(DoorHost host, INodeClient node, Keyspace keyspace, RedisKeyspace served) : IKeyBrowser
 {
-    private const int MaxSteps = 1000; // Of 100 keys each, if few of them have the prefix.
+    private static readonly TimeSpan MaxScanTime = TimeSpan.FromSeconds(3);
 
     // Showing a key holds one reply and its copies outside the request memory budget.
     private static readonly SemaphoreSlim Shows = new(4);
@@ -30,35 +31,30 @@ internal sealed class RedisKeys(DoorHost host, INodeClient node, Keyspace keyspa
     /// <inheritdoc/>
     public ValueTask<DashboardAnswer> ListAsync(KeyQuestion question, DashboardRequest request)
     {
-        string cursor = question.After ?? "0";
-        int slot = CommandSlot.OfCursor(Encoding.Latin1.GetBytes(cursor));
+        long begun = Stopwatch.GetTimestamp();
+        var page = new KeyPage(question);
+        int slot = CommandSlot.OfCursor(Encoding.Latin1.GetBytes(page.Cursor));
         return ReadAsync(question, request, slot, maxReplyBytes: null, async read =>
         {
-            var rows = new JsonArray();
-            for (int step = 0; step < MaxSteps && rows.Count < KeyQuestion.Rows; step++)
+            if (await page.ScanAsync(read, () => Stopwatch.GetElapsedTime(begun) < MaxScanTime).ConfigureAwait(false)
+                is { } error)
             {
-                RespReply page = await read("SCAN", cursor, "MATCH", PatternOf(question.Key), "COUNT", KeyQuestion.Rows)
-                    .ConfigureAwait(false);
-                if (page.IsError) { return RedisErrors.Answer(page, keyspace.Name); }
-                foreach (RespReply key in page.Items[1].Items)
-                {
-                    rows.Add((JsonNode)await DescribeAsync(read, key.Text!).ConfigureAwait(false));
-                }
-
-                cursor = page.Items[0].ToString();
-                if (cursor != "0") { continue; }
-
-                // A replica's scan ends with its shard. The next request continues in the next shard.
-                int next = keyspace.SlotsOf(keyspace.ShardOf(slot)).Last + 1;
-                if (_isLocal && keyspace.IsSharded && next < KeySlot.Count)
-                {
-                    cursor = CommandSlot.CursorAt(next).ToString(CultureInfo.InvariantCulture);
-                }
-
-                break;
+                return RedisErrors.Answer(error, keyspace.Name);
             }
 
+            var rows = new JsonArray();
+            foreach (byte[] key in page.Keys)
+            {
+                rows.Add((JsonNode)await DescribeAsync(read, key).ConfigureAwait(false));
+            }
+
+            // A replica's scan ends with its shard. The next request continues in the next shard.
+            int next = keyspace.SlotsOf(keyspace.ShardOf(slot)).Last + 1;
+            string cursor = page.Cursor == "0" && _isLocal && keyspace.IsSharded && next < KeySlot.Count
+                ? CommandSlot.CursorAt(next).ToString(CultureInfo.InvariantCulture)
+                : page.Cursor;
             var answer = new JsonObject { ["rows"] = rows };
+            if (question.Delimiter.Length > 0) { answer["folders"] = page.FoldersToJson(); }
             if (cursor != "0") { answer["next"] = cursor; }
             return DashboardAnswer.Json(answer);
         });
@@ -229,11 +225,4 @@ internal sealed class RedisKeys(DoorHost host, INodeClient node, Keyspace keyspa
         if (!usage.IsError) { row["bytes"] = usage.Number; }
         return row;
     }
-
-    // Matches the keys with this prefix, whatever bytes it has.
-    private static byte[] PatternOf(byte[] prefix) =>
-    [
-        .. prefix.SelectMany(static letter => "*?[]\\"u8.Contains(letter) ? [(byte)'\\', letter] : new[] { letter }),
-        (byte)'*',
-    ];
 }

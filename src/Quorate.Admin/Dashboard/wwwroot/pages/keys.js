@@ -1,5 +1,5 @@
 // The keys of a keyspace that have a prefix, now or at a revision. The address holds the selection:
-// #/keys/default?prefix=/app/&revision=1190&key=L2FwcC9h
+// #/keys/default?prefix=/app/&revision=1190&key=L2FwcC9h, or for a tree of Redis keys #/keys/redis?view=tree
 import { html, useEffect, useRef, useState } from "../view.js";
 import { ask as get } from "../live.js";
 import { link, narrow } from "../route.js";
@@ -7,19 +7,22 @@ import { Bytes, visible } from "../parts/bytes.js";
 import { count, size, span } from "../parts/format.js";
 import { ask } from "../parts/keys/ask.js";
 import { base64Of, bytesFrom } from "../parts/keys/base64.js";
-import { NewKey, typeNames } from "../parts/keys/editor.js";
+import { NewKey, shownTypes } from "../parts/keys/editor.js";
 import { Login } from "../parts/keys/login.js";
 import { Runs } from "../parts/keys/runs.js";
+import { Tree } from "../parts/keys/tree.js";
 import { Key } from "../parts/keys/value.js";
 import { Table } from "../parts/table.js";
 
-const shownTypes = { ...typeNames, "ReJSON-RL": "JSON", "MBbloom--": "Bloom filter" };
 const Pause = 250; // ms, while the user types
+const NeedsHex = "A prefix or a delimiter that starts with 0x needs two hex digits for each byte.";
 const PageRows = 100;
 const MaxRequests = 16; // For one page. A response can be short: it ends with its shard.
 const EmptyKey = "-"; // In the address, where an empty value means that no key is open. It is not valid base64.
+const Base64 = /^(?:[a-z\d+/]{4})*[a-z\d+/]{2}(?:[a-z\d+/]{2}|[a-z\d+/]=|==)$/i;
 
 const idOf = (row) => row.key64 || EmptyKey;
+const openedOf = (id) => (id === EmptyKey ? "" : Base64.test(id) ? id : undefined);
 
 export const Keys = ({ state, route }) => (route.rest[1] === "runs"
   ? html`<${Runs} keyspace=${route.rest[0]} query=${route.query} />`
@@ -29,12 +32,14 @@ function List({ state, route }) {
   const [keyspaces, setKeyspaces] = useState(null);
   const [page, setPage] = useState(null); // { rows, next, revision }, or { problem, login }
   const [isNew, setNew] = useState(false);
-  const { prefix = "", revision = "", database = "", key = "" } = route.query;
+  const { prefix = "", revision = "", database = "", key = "", view, delimiter = "" } = route.query;
   const keyspace = route.rest[0] ?? "default";
   const kind = keyspaces?.find((one) => one.name === keyspace)?.kind; // A keyspace without a grant is not listed.
   const isEtcd = kind ? kind === "etcd" : !database;
   const place = { keyspace, ...(isEtcd ? revision && { revision: Number(revision) } : { database: Number(database) }) };
   const asked = useRef(0);
+  const isTree = !isEtcd && view === "tree";
+  const bytes = bytesFrom(isEtcd ? prefix : prefix.replace(/\*$/, "")); // Redis users type cart:*.
 
   const fetchPage = async (before, key64) => {
     let last = before;
@@ -54,8 +59,9 @@ function List({ state, route }) {
   };
   const load = async (before, opened = key) => {
     const number = ++asked.current;
-    const bytes = bytesFrom(isEtcd ? prefix : prefix.replace(/\*$/, "")); // Redis users type cart:*.
-    const next = bytes === null ? { problem: "A prefix that starts with 0x needs two hex digits for each byte." }
+    const parts = { prefix: bytes, delimiter: bytesFrom(delimiter || ":") };
+    const next = bytes === null || (isTree && !parts.delimiter?.length) ? { problem: NeedsHex }
+      : isTree ? { tree: parts, reloads: number }
       : await fetchPage(before, base64Of(bytes)).then((found) => withOpened(found, opened))
         .catch((error) => ({ problem: error.message, login: error.login }));
     if (number === asked.current) setPage(next);
@@ -67,7 +73,7 @@ function List({ state, route }) {
     if (!keyspaces) return;
     const timer = setTimeout(() => load(), page ? Pause : 0);
     return () => clearTimeout(timer);
-  }, [keyspaces, prefix, revision]);
+  }, [keyspaces, prefix, revision, isTree, delimiter]);
 
   const show = (key64) => {
     setNew(false);
@@ -77,8 +83,10 @@ function List({ state, route }) {
   const seen = (one) => setPage((old) => ({
     ...old, rows: old.rows?.map((row) => (row.key64 === one.key64 ? one : row)),
   }));
-  const opener = (row) => html`<a
-    href=${link("keys", [keyspace], { ...route.query, key: idOf(row) === key ? "" : idOf(row) })}
+  const linkOf = (row) => link("keys", [keyspace], { ...route.query, key: idOf(row) === key ? "" : idOf(row) });
+  const details = (row, onSeen) => html`
+    <${Key} place=${place} row=${row} mayChange=${mayChange} seen=${onSeen} deleted=${() => show("")} />`;
+  const opener = (row) => html`<a href=${linkOf(row)}
     aria-expanded=${String(idOf(row) === key)}><${Bytes} of=${row.key64} most=${256} /></a>`;
   const mayChange = state.can?.actions;
   const nothing = page?.next ? "No match so far. Load more to continue the scan."
@@ -100,6 +108,11 @@ function List({ state, route }) {
         value=${prefix} onInput=${(event) => narrow({ prefix: event.target.value, key: "" })} />
       ${isEtcd && html`<input type="number" min="1" aria-label="Revision" placeholder="Revision: latest"
         value=${revision} onInput=${(event) => narrow({ revision: event.target.value })} />`}
+      ${isTree && html`<input type="text" class="delimiter" aria-label="Delimiter" placeholder="Delimiter :"
+        title="Text, or 0x and hex digits" value=${delimiter}
+        onInput=${(event) => narrow({ delimiter: event.target.value })} />`}
+      ${!isEtcd && html`<button onClick=${() => narrow({ view: isTree ? "" : "tree" })}>
+        ${isTree ? "Show as list" : "Show as tree"}</button>`}
       <button onClick=${() => load()}>Refresh</button>
       ${mayChange && !revision && html`<button onClick=${() => setNew(!isNew)}>New key</button>`}</div>
     ${isNew && html`<section class="card">
@@ -108,6 +121,9 @@ function List({ state, route }) {
       ${!page && html`<p class="quiet">Loading…</p>`}
       ${page?.problem && html`<p class="bad" role="alert">${visible(page.problem)}</p>`}
       ${page?.login && html`<${Login} keyspace=${keyspace} done=${() => load()} />`}
+      ${page?.tree && html`<${Tree} key=${Object.values(page.tree).map(base64Of).join()} ...${page.tree} place=${place}
+        opened=${openedOf(key)} linkOf=${linkOf} details=${details} reloads=${page.reloads}
+        login=${html`<${Login} keyspace=${keyspace} done=${() => load()} />`} />`}
       ${page?.rows?.length === 0 && html`<p class="quiet">${nothing}</p>`}
       ${page?.rows?.length > 0 && html`<${Table} label="Keys" rows=${page.rows} keyOf=${idOf} columns=${[
         { title: "Key", cell: opener, isWide: true },
@@ -116,8 +132,7 @@ function List({ state, route }) {
         { title: "Size", cell: (row) => size(row.bytes), isNumber: true },
         { title: "Revision", cell: (row) => count(row.revision), isNumber: true, help: "Revision of the last change" },
         { title: "TTL", cell: (row) => span(row.ttl) || (row.lease && "Leased"), isNumber: true, help: "Time to live" },
-      ]} opened=${(row) => idOf(row) === key && html`
-        <${Key} place=${place} row=${row} mayChange=${mayChange} seen=${seen} deleted=${() => show("")} />`} />`}
+      ]} opened=${(row) => idOf(row) === key && details(row, seen)} />`}
       ${page?.next && !isEtcd && page.rows.length > 0 && html`<p class="quiet">This is a sample, because a scan returns
         keys in hash order. To find a key that is missing here, type its prefix or load more.</p>`}
       ${page?.next && html`<p><button onClick=${() => load(page)}>Load more</button></p>`}

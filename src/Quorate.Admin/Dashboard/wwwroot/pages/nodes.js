@@ -3,7 +3,7 @@ import { html } from "../view.js";
 import { link } from "../route.js";
 import { clock, count, shift, size, span } from "../parts/format.js";
 import { groupsOf, leadsOf, nodesOf } from "../parts/scene.js";
-import { Facts, Table } from "../parts/table.js";
+import { Facts, Table, useFirst } from "../parts/table.js";
 import { Role } from "../parts/tags.js";
 
 export function Nodes({ state, route }) {
@@ -35,6 +35,8 @@ const urls = (list) => list?.length > 0 && html`<code>${list.join(" ")}</code>`;
 function Node({ node, groups }) {
   const own = groups.map((group) => ({ group, replica: group.replicas.find((replica) => replica.name === node.name) })).filter(({ replica }) => replica);
   const calls = Object.entries(node.calls ?? {}).map(([name, call]) => ({ name, ...call })).sort((one, other) => other.rate - one.rate);
+  const [firstCalls, moreCalls] = useFirst(calls, 12);
+  const [firstOwn, moreOwn] = useFirst(own, 50);
   return html`
     <${Facts} of=${{
       Version: node.version, Started: clock(node.started), "Member ID": node.id,
@@ -45,7 +47,7 @@ function Node({ node, groups }) {
       "Write pressure": node.queues?.pressure !== undefined && `${count(node.queues.pressure / 10)} %`,
       ...Object.fromEntries(Object.entries(node.connections ?? {}).map(([door, number]) => [`${door} connections`, count(number)])),
     }} />
-    ${calls.length > 0 && html`<h3>Requests in the last 10 seconds</h3><${Table} label=${`Requests of ${node.name}`} rows=${calls.slice(0, 12)} keyOf=${(call) => call.name} columns=${[
+    ${calls.length > 0 && html`<h3>Requests in the last 10 seconds</h3><${Table} label=${`Requests of ${node.name}`} rows=${firstCalls} keyOf=${(call) => call.name} columns=${[
       { title: "Request", cell: (call) => call.name.split(" ").slice(2).join(" ") },
       { title: "Protocol", cell: (call) => call.name.split(" ")[0] },
       { title: "Keyspace", cell: (call) => call.name.split(" ")[1] },
@@ -53,15 +55,15 @@ function Node({ node, groups }) {
       { title: "Errors per second", cell: (call) => call.failed > 0 && html`<span class="bad">${count(call.failed)}</span>`, isNumber: true },
       { title: "p50", cell: (call) => span(call.p50), isNumber: true },
       { title: "p99", cell: (call) => span(call.p99), isNumber: true },
-    ]} />`}
-    ${own.length > 0 && html`<h3>Replicas</h3><${Table} label=${`Replicas of ${node.name}`} rows=${own.slice(0, 50)} keyOf=${({ group }) => group.number} columns=${[
+    ]} />${moreCalls}`}
+    ${own.length > 0 && html`<h3>Replicas</h3><${Table} label=${`Replicas of ${node.name}`} rows=${firstOwn} keyOf=${({ group }) => group.number} columns=${[
       { title: "Shard", cell: ({ group }) => html`<a href=${link("keyspaces", [group.number])}>${group.title}</a>` },
       { title: "Role", cell: ({ replica }) => html`<${Role} of=${replica.role} isOld=${replica.isOld} />` },
       { title: "Term", cell: ({ replica }) => count(replica.term), isNumber: true },
       { title: "Last index", cell: ({ replica }) => count(replica.last), isNumber: true },
       { title: "Commit index", cell: ({ replica }) => count(replica.commit), isNumber: true },
       { title: "Applied index", cell: ({ replica }) => count(replica.applied), isNumber: true },
-    ]} />`}`;
+    ]} />${moreOwn}`}`;
 }
 
 const Matrix = ({ nodes, links }) => html`<table class="matrix">

@@ -14,17 +14,33 @@ const MaxRows = 100; // The server sends no more.
 
 const outcomes = [
   { name: "committed", title: "Committed", help: "All parts took effect." },
-  { name: "condition_failed", title: "Aborted: false condition", help: "A value had changed, or a receipt was stale.", isAbort: true },
-  { name: "conflict", title: "Aborted: conflict", help: "Other transactions kept the keys locked.", isAbort: true },
-  { name: "refused", title: "Aborted: refused", help: "A part was invalid, or lacked a right or space.", isAbort: true },
-  { name: "unavailable", title: "Aborted: unavailable", help: "A shard had no leader, or was overloaded.", isAbort: true },
+  { name: "read", title: "Read only", help: "The transaction changed nothing. Client libraries read in this way." },
+  {
+    name: "condition_failed", title: "Aborted: value conflict", isAbort: true,
+    help: "A condition was false: a value had changed, or a receipt was stale. Client libraries then run again.",
+  },
+  { name: "conflict", title: "Aborted: lock conflict", help: "Other transactions kept keys locked.", isAbort: true },
+  { name: "refused", title: "Aborted: refused", help: "The request cannot succeed as it is.", isAbort: true },
+  { name: "unavailable", title: "Aborted: unavailable", help: "A shard had no leader, or was busy.", isAbort: true },
   { name: "unknown", title: "Unknown outcome", help: "The coordinator did not respond in time." },
   { name: "repeated", title: "Repeated", help: "A retry got the stored outcome of its id." },
 ];
 
-const sumOf = (counts, some) => counts && some.reduce((sum, { name }) => sum + counts[name], 0);
+const refusals = [
+  { name: "missing", title: "Refused: not found", help: "A keyspace, table, topic or queue does not exist." },
+  { name: "invalid", title: "Refused: invalid", help: "A part is malformed, or does not fit the data." },
+  { name: "denied", title: "Refused: denied", help: "A login or a permission is missing." },
+  { name: "too_large", title: "Refused: too large", help: "The keys and values exceed a limit." },
+  { name: "no_space", title: "Refused: no space", help: "A quota is reached, a disk is full, or an alarm is raised." },
+  { name: "duplicate", title: "Refused: duplicate", help: "An earlier request had its id or idempotency key." },
+];
 
-const commits = remember("commits", (state) => state.transactions?.rates.committed);
+const sumOf = (counts, some) => counts && some.reduce((sum, { name }) => sum + (counts[name] ?? 0), 0);
+
+// The server's "committed" includes the reads. During an upgrade it reports neither reads nor reasons.
+const withoutReads = (counts) => counts && { ...counts, committed: Math.max(0, counts.committed - (counts.read ?? 0)) };
+
+const commits = remember("commits", (state) => withoutReads(state.transactions?.rates)?.committed);
 const aborts = remember("aborts", (state) => sumOf(state.transactions?.rates, outcomes.filter((one) => one.isAbort)));
 const slowest = remember("transactions-p99", (state) => state.transactions?.p99);
 
@@ -56,16 +72,20 @@ const Rates = ({ of }) => html`
   ${of.without.length > 0 && html`
     <p><${Level} of="warn" /> The rates and totals lack the transactions of ${of.without.join(", ")}.</p>`}`;
 
-function Outcomes({ of: { rates, totals } }) {
+function Outcomes({ of }) {
+  const [rates, totals] = [of.rates, of.totals].map(withoutReads);
   const all = sumOf(totals, outcomes);
+  const reasons = refusals.filter(({ name }) => totals[name] > 0);
+  const rows = outcomes.filter(({ name }) => name in totals)
+    .flatMap((one) => (one.name === "refused" && reasons.length > 0 ? reasons : [one]));
   return html`<section class="card"><h2>Outcomes</h2>
-    <${Table} label="Outcomes" rows=${outcomes} keyOf=${(one) => one.name} columns=${[
-      { title: "Outcome", cell: (one) => html`<span title=${one.help}>${one.title}</span>` },
+    <${Table} label="Outcomes" rows=${rows} keyOf=${(one) => one.name} columns=${[
+      { title: "Outcome", cell: (one) => html`${one.title}<small class="quiet meaning">${one.help}</small>` },
       { title: "Per second", cell: (one) => count(rates[one.name]), isNumber: true },
       { title: "Total", cell: (one) => count(totals[one.name]), isNumber: true, help: "Since each member started" },
     ]} />
-    ${all > 0 && html`<p class="quiet">Attempts per transaction: ${count(totals.attempts / all)}.
-      ${" "}A conflict causes another attempt.</p>`}
+    ${all > 0 && "retries" in totals && html`<p class="quiet">Attempts per transaction:${" "}
+      ${(1 + totals.retries / all).toFixed(2)}. The server retries after a lock conflict or a leader change.</p>`}
   </section>`;
 }
 

@@ -21,10 +21,10 @@ export const page = {
 };
 
 function Streams({ state, route }) {
-  const { find = "", topic = "", group = "" } = route.query;
+  const { find = "", topic = "", group = "", tab } = route.query;
   const [reloads, setReloads] = useState(0);
   const [notice, setNotice] = useState(null); // The result of the last change, and the topic on whose view it stays.
-  const question = { keyspace: route.rest[0] ?? "", find: topic || find, topic, group };
+  const question = { keyspace: route.rest[0] ?? "", find: topic || find, topic, group, consumers: tab === "groups" };
   const { page, problem, locked, rates } = useStreams(question, reloads);
   const retry = () => {
     location.hash = link("streams", [locked], route.query);
@@ -53,7 +53,7 @@ function Streams({ state, route }) {
       <${Topics} page=${page} rates=${rates} find=${find} stream=${stream} />
       <${Groups} page=${page} query=${route.query} stream=${stream} />`
       : page.topic?.name === topic ? html`<${Topic} key=${`${page.keyspace}/${topic}`} of=${page.topic}
-        row=${page.topics.find((row) => row.name === topic)} query=${route.query} stream=${stream} />`
+        topics=${page.topics} group=${page.group} query=${route.query} stream=${stream} />`
       : page.asked === topic && html`
         <p class="quiet">The topic ${visible(topic)} does not exist, or you may not see it.</p>`)}`;
 }
@@ -140,7 +140,7 @@ function useStreams(question, reloads) {
       isOver = true;
       clearTimeout(timer);
     };
-  }, [question.keyspace, question.find, question.topic, question.group, reloads]);
+  }, [question.keyspace, question.find, question.topic, question.group, question.consumers, reloads]);
   return seen;
 }
 

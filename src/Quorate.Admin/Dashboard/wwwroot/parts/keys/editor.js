@@ -7,6 +7,7 @@ import { base64Of, bytesFrom } from "./base64.js";
 export const typeNames = {
   string: "String", hash: "Hash", list: "List", set: "Set", zset: "Sorted set", stream: "Stream",
 };
+export const shownTypes = { ...typeNames, "ReJSON-RL": "JSON", "MBbloom--": "Bloom filter" };
 
 /** Bytes that a field would hide or silently change, such as a carriage return, are edited as hex. */
 export function draftOf(base64 = "", hasLines = true) {

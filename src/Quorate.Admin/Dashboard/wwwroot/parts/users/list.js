@@ -21,8 +21,9 @@ export function UserList({ store, list }) {
       >${form}</button>`)}</span>`;
   const common = { store, roles: list.roles, flag, done, cancel };
   return html`
-    ${!list.enabled && html`<p class="warn">Authentication is disabled, so clients need no login. To enable it, give a
-      user named root the role root, and run <code>quorate auth enable${flag}</code>.</p>`}
+    ${!list.enabled && html`<p class="warn">Authentication is disabled, so clients need no login. To enable it in
+      ${" "}all keyspaces, create a user root with the role root in the keyspace default, and run${" "}
+      <code>quorate auth lock</code>.</p>`}
     ${list.users.length === 0 ? html`<p class="quiet">There are no users.</p>` : html`
       <${Table} label="Users" rows=${list.users} keyOf=${(user) => user.name} columns=${[
         { title: "User", cell: (user) => visible(user.name) },

@@ -20,6 +20,40 @@ const changeColumns = [
   { title: "New offset", cell: (row) => row.offset, isNumber: true },
 ];
 
+/** The groups that consume one topic. `group` has the details of the one that is open. */
+export function Consumers({ topic, partitions, group, topics, query, stream }) {
+  const [rows, more] = useFirst(topic.consumers ?? []);
+  if (!topic.consumers) return html`<p class="quiet">Loading…</p>`;
+  const isOpen = (row) => row.name === query.group;
+  const columns = [
+    {
+      title: "Group",
+      cell: (row) => html`<a href=${stream.link({ ...query, group: isOpen(row) ? "" : row.name })}
+        aria-expanded=${String(isOpen(row))}>${visible(row.name)}</a>`,
+    },
+    { title: "State", cell: (row) => row.state },
+    { title: "Members", cell: (row) => count(row.members), isNumber: true, help: "With partitions of this topic" },
+    {
+      title: "Committed partitions", cell: (row) => `${count(row.committed)} of ${count(partitions)}`, isNumber: true,
+      help: "The partitions in which the group has committed an offset",
+    },
+    {
+      title: "Lag", isNumber: true, help: "End offset minus committed offset, over this topic's committed partitions",
+      cell: (row) => (row.lag === undefined ? "Unknown"
+        : `${row.committed < partitions ? "at least " : ""}${count(row.lag)}`),
+    },
+  ];
+  return html`
+    ${rows.length === 0 ? html`<p class="quiet">No consumer group that you may see has a committed offset or an
+      ${" "}assigned partition in this topic.</p>` : html`
+      <${Table} label=${`Consumer groups of ${topic.name}`} rows=${rows} keyOf=${(row) => row.name} columns=${columns}
+        opened=${(row) => isOpen(row) && group?.name === row.name
+          && html`<${Group} of=${group} topics=${topics} stream=${stream} />`} />`}
+    ${more}
+    ${topic.uncheckedGroups > 0 && html`<p class="warn">This list may be incomplete, because${" "}
+      ${count(topic.uncheckedGroups)} groups were not checked. <code>quorate stream lag</code> checks all.</p>`}`;
+}
+
 export function Group({ of, topics, stream }) {
   const [isResetting, setResetting] = useState(false);
   const isActive = of.members.length > 0;

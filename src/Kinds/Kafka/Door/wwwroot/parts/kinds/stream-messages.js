@@ -60,23 +60,6 @@ export function Messages({ topic, numbers, query, stream }) {
     if (JSON.stringify(draft) === searchId) load();
     else narrow(draft);
   };
-  const toggle = (event, message) => {
-    event.preventDefault();
-    setOpened(opened === idOf(message) ? "" : idOf(message));
-  };
-  const columns = [
-    {
-      title: "Offset",
-      cell: (one) => html`<a href=${stream.link({ topic, partition: `${one.partition}`, position: "offset",
-        offset: `${one.offset}` })} aria-expanded=${String(opened === idOf(one))} class="name"
-        onClick=${(event) => toggle(event, one)}>${one.offset}</a>`,
-    },
-    { title: "Partition", cell: (one) => String(one.partition) },
-    { title: "Timestamp", cell: (one) => "time" in one && html`<span class="name">${timeOf(one.time)}</span>` },
-    { title: "Key", cell: (one) => html`<${Preview} of=${one} field=${readable(one, "key")} />` },
-    { title: "Value", cell: (one) => html`<${Preview} of=${one} field=${readable(one, "value")} />`, isWide: true },
-    { title: "Size", cell: (one) => size(one.valueBytes), isNumber: true, help: "Size of the value, uncompressed" },
-  ];
   return html`
     <form class="editor" aria-label="Search messages" onSubmit=${submit}>
       <div class="pair">
@@ -91,14 +74,9 @@ export function Messages({ topic, numbers, query, stream }) {
         <span class="quiet" role="status">${status.isBusy ? "Reading…" : found && summaryOf(found, filter)}</span></p>
     </form>
     ${status.problem && html`<p class="bad" role="alert">${visible(status.problem)}</p>`}
-    ${found?.hidden && html`<p class="warn">${noteOf(found.hidden)}</p>`}
-    ${found?.hasUndecoded
-      && html`<p class="warn">Some messages could not be decoded, so the filter searched only their bytes.</p>`}
-    ${found?.skipped > 0 && html`<p class="warn">${count(found.skipped)} messages were skipped, because their batches
-      ${" "}decompress to more than 16 MiB. Read them with quorate stream consume.</p>`}
-    ${found?.messages.length > 0 && html`<${Table} label=${`Messages of ${topic}`} rows=${found.messages} keyOf=${idOf}
-      columns=${columns} opened=${(one) => opened === idOf(one)
-        && html`<${Message} first=${one} topic=${topic} stream=${stream} />`} />`}
+    ${found && html`<${Warnings} of=${found} advice="Read the messages again after" />`}
+    ${found?.messages.length > 0 && html`<${MessageTable} label=${`Messages of ${topic}`} rows=${found.messages}
+      keyOf=${idOf} opened=${opened} setOpened=${setOpened} topic=${topic} stream=${stream} />`}
     ${found?.next && html`<p><button disabled=${status.isBusy} onClick=${() => load(found)}>
       ${filter ? "Continue the search" : position === "latest" ? "Load older messages" : "Load newer messages"}
     </button></p>`}`;
@@ -109,10 +87,40 @@ function summaryOf({ messages, scanned, next }, filter) {
   return `${shown}${filter ? ` of ${count(scanned)} scanned` : ""}. ${next ? "" : "There are no more."}`;
 }
 
+/** What a search or a tail could not read. */
+export const Warnings = ({ of: { hidden, hasUndecoded, skipped }, advice }) => html`
+  ${hidden && html`<p class="warn">${noteOf(hidden)} ${advice} the producer has committed or aborted it.</p>`}
+  ${hasUndecoded
+    && html`<p class="warn">Some messages could not be decoded, so the filter searched only their bytes.</p>`}
+  ${skipped > 0 && html`<p class="warn">${count(skipped)} messages were skipped, because their batches
+    ${" "}decompress to more than 16 MiB. Read them with quorate stream consume.</p>`}`;
+
 function noteOf({ partition, from, partitions }) {
-  return `An open transaction hides offset ${from} and all later messages of partition ${partition}. `
-    + (partitions > 1 ? `In all, ${count(partitions)} partitions have an open transaction. ` : "")
-    + "Read the messages again after the producer has committed or aborted it.";
+  return `An open transaction hides offset ${from} and all later messages of partition ${partition}.`
+    + (partitions > 1 ? ` In all, ${count(partitions)} partitions have an open transaction.` : "");
+}
+
+/** Messages in a table. `opened` is the key of the one whose details are shown. */
+export function MessageTable({ label, rows, keyOf, opened, setOpened, topic, stream }) {
+  const toggle = (event, message) => {
+    event.preventDefault();
+    setOpened(opened === keyOf(message) ? "" : keyOf(message));
+  };
+  const columns = [
+    {
+      title: "Offset",
+      cell: (one) => html`<a href=${stream.link({ topic, partition: `${one.partition}`, position: "offset",
+        offset: `${one.offset}` })} aria-expanded=${String(opened === keyOf(one))} class="name"
+        onClick=${(event) => toggle(event, one)}>${one.offset}</a>`,
+    },
+    { title: "Partition", cell: (one) => String(one.partition) },
+    { title: "Timestamp", cell: (one) => "time" in one && html`<span class="name">${timeOf(one.time)}</span>` },
+    { title: "Key", cell: (one) => html`<${Preview} of=${one} field=${readable(one, "key")} />` },
+    { title: "Value", cell: (one) => html`<${Preview} of=${one} field=${readable(one, "value")} />`, isWide: true },
+    { title: "Size", cell: (one) => size(one.valueBytes), isNumber: true, help: "Size of the value, uncompressed" },
+  ];
+  return html`<${Table} label=${label} rows=${rows} keyOf=${keyOf} columns=${columns}
+    opened=${(one) => opened === keyOf(one) && html`<${Message} first=${one} topic=${topic} stream=${stream} />`} />`;
 }
 
 function Decoded({ of, field }) {

@@ -5,11 +5,15 @@ import { visible } from "../bytes.js";
 import { count, size } from "../format.js";
 import { BytesField, Form, TextField, draftOf, encoded } from "../keys/editor.js";
 import { Table } from "../table.js";
+import { Consumers } from "./stream-group.js";
 import { Messages } from "./stream-messages.js";
 import { PartitionSelect, Select } from "./stream-position.js";
+import { Tail } from "./stream-tail.js";
 
 const Changes = "changes.";
-const tabs = { "": "Messages", partitions: "Partitions", settings: "Settings" };
+const tabs = {
+  "": "Messages", tail: "Live tail", groups: "Consumer groups", partitions: "Partitions", settings: "Settings",
+};
 const forms = { produce: "Produce a message", delete: "Delete topic" };
 
 const partitionColumns = [
@@ -31,7 +35,8 @@ const plural = (number, noun) => `${count(number)} ${noun}${number === 1 ? "" : 
 export const recordsOf = ({ name, records }) =>
   (records !== undefined && name.startsWith(Changes) ? plural(records, "revision") : count(records));
 
-export function Topic({ of, row, query, stream }) {
+export function Topic({ of, topics, group, query, stream }) {
+  const row = topics.find((one) => one.name === of.name);
   const [form, setForm] = useState(null);
   const isChanges = of.name.startsWith(Changes);
   const tab = query.tab ?? "";
@@ -57,10 +62,14 @@ export function Topic({ of, row, query, stream }) {
     </p>
     ${form === "produce" ? html`<${Produce} ...${shared} numbers=${numbers} />`
       : form === "delete" ? html`<${DeleteTopic} ...${shared} />`
+      : tab === "tail" ? null
+      : tab === "groups" ? html`<${Consumers} topic=${of} partitions=${numbers.length} group=${group} topics=${topics}
+        query=${query} stream=${stream} />`
       : tab === "partitions" ? html`<${Table} label=${`Partitions of ${of.name}`} rows=${of.partitions}
         keyOf=${(one) => one.partition} columns=${partitionColumns} />`
       : tab === "settings" ? html`<${Settings} of=${of} />`
       : html`<${Messages} topic=${of.name} numbers=${numbers} query=${query} stream=${stream} />`}
+    ${tab === "tail" && html`<${Tail} topic=${of.name} numbers=${numbers} query=${query} stream=${stream} />`}
   </section>`;
 }
 
