@@ -108,6 +108,43 @@ public sealed class KeysTests(Site site)
         await Expect(page.Locator("tbody a[aria-expanded]")).ToHaveTextAsync("long");
     });
 
+    // Goal: a count says "at least" until the scan is complete, and names stay text.
+    [Fact]
+    public Task Redis_keys_form_a_tree() => site.SeeAsync("keys/redis?database=9&view=tree", async page =>
+    {
+        Redis("-n", "9", "EVAL", """
+            for i = 1, 250 do redis.call('SET', 'flat' .. i, i) redis.call('SET', '<b>:' .. i % 2 .. ':' .. i, i) end
+            redis.call('SET', '\255:a', 'binary')
+            """, "0");
+        ILocator total = page.Locator("main [role=status]").First;
+        ILocator Entry(string name) => page.Locator(".entry").Filter(new() { Has = page.Named(AriaRole.Button, name) });
+
+        // The first member has applied the keys, but the console may read another replica.
+        await Eventually.HoldsAsync(async () =>
+        {
+            await page.ReloadAsync();
+            await Expect(total).ToContainTextAsync("Found");
+            Assert.StartsWith("Found at least", await total.InnerTextAsync(), StringComparison.Ordinal);
+        });
+        await Expect(Entry("<b>:")).ToContainTextAsync("at least");
+        await Entry("<b>:").GetByRole(AriaRole.Button).ClickAsync();
+        await Expect(Entry("<b>:").Locator(".quiet")).ToHaveTextAsync("250 keys");
+        await Expect(Entry("0:").Locator(".quiet")).ToHaveTextAsync("125 keys");
+        await Expect(total).ToContainTextAsync("at least");
+
+        ILocator more = page.Named(AriaRole.Button, "Scan more");
+        ILocator complete = total.Filter(new() { HasText = "Found 501 keys." });
+        await Eventually.TrueAsync(async () =>
+        {
+            if (await more.IsVisibleAsync()) { await more.ClickAsync(); }
+            return await complete.IsVisibleAsync();
+        });
+        await page.PushAsync("ff 3a");
+        await page.Named(AriaRole.Link, "a").ClickAsync();
+        await Expect(page.Locator(".value")).ToHaveTextAsync("binary");
+        await Expect(page.Locator(".tree b")).ToHaveCountAsync(0);
+    });
+
     private static ILocator Field(IPage page, string label) =>
         page.Locator("form").GetByLabel(label, new() { Exact = true });
 

@@ -19,17 +19,24 @@ public sealed class ShellTests(Site site)
         await Expect(page.Locator("main h1")).ToHaveTextAsync("Overview");
         foreach (string href in await HrefsAsync(page))
         {
+            if (isPhone) { await page.PushAsync("More"); }
             await page.Locator($"nav a[href='{href}']").ClickAsync();
             await Expect(page.Locator($"nav a[href='{href}']")).ToHaveAttributeAsync("aria-current", "page");
             await Expect(page.Locator("main h1")).ToHaveCountAsync(1);
             Assert.False(await page.EvaluateAsync<bool>("document.documentElement.scrollWidth > innerWidth"), $"{href} is wider than the screen");
         }
 
-        // The labels of neighbouring tabs must not touch.
-        Assert.True(!isPhone || await page.EvaluateAsync<bool>(
+        if (!isPhone) { return; }
+        await Expect(page.Locator("nav a:visible")).ToHaveCountAsync(3);
+        await page.PushAsync("More");
+        await Expect(page.Locator("nav a:visible")).ToHaveCountAsync((await HrefsAsync(page)).Length);
+
+        // All labels are on the screen, and neighbours do not touch.
+        Assert.True(await page.EvaluateAsync<bool>(
             """
             [...document.querySelectorAll("nav a span")].map((label) => label.getBoundingClientRect())
-              .every((box, i, all) => i === 0 || box.left - all[i - 1].right >= 8)
+              .every((box, i, all) => box.left >= 0 && box.right <= innerWidth && box.bottom <= innerHeight
+                && (i === 0 || box.top !== all[i - 1].top || box.left - all[i - 1].right >= 8))
             """));
     }, (isPhone ? Screen.Phone : Screen.Laptop) with { IsDark = isDark });
 

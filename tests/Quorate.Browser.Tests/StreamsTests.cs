@@ -74,20 +74,56 @@ public sealed class StreamsTests(Site site)
         await Expect(page.Locator("main")).ToContainTextAsync("No topic matches.");
     });
 
+    // Goal: no message is lost or repeated across a pause and the loss of all members.
+    [Fact]
+    public Task A_topic_has_a_live_tail_and_its_groups() => site.SeeAsync("streams", async page =>
+    {
+        Stream(null, "create", "clicks", "--partitions", "2");
+        Stream("<b>1</b>\n", "produce", "clicks", "--partition", "0");
+        await page.Named(AriaRole.Link, "clicks").ClickAsync();
+        await page.PushAsync("Live tail");
+        ILocator values = page.Named(AriaRole.Table, "Live tail of clicks").Locator("[data-title='Value']");
+        await Expect(values).ToHaveTextAsync(["<b>1</b>"]);
+        Stream("2\n", "produce", "clicks", "--partition", "1");
+        await Expect(values).ToHaveTextAsync(["2", "<b>1</b>"]);
+
+        await page.PushAsync("Pause");
+        await Expect(page.Named(AriaRole.Button, "Resume")).ToBeVisibleAsync();
+        Stream("3\n", "produce", "clicks", "--partition", "0");
+        await Expect(page.Locator("main h2")).ToContainTextAsync("3 messages");
+        await Expect(values).ToHaveCountAsync(2);
+        await ActOnAllAsync(page, "kill");
+        await page.PushAsync("Resume");
+        await Expect(page.Locator("main b[role=status]")).ToHaveTextAsync("Retrying");
+        await ActOnAllAsync(page, "restart");
+        await Expect(values).ToHaveTextAsync(["3", "2", "<b>1</b>"]);
+
+        await Expect(page.Locator(".summary")).ToContainTextAsync("3 of 3 members up, every shard has a leader");
+        Stream(
+            null, "reset-offsets", "<i>web</i>", "--topic", "clicks", "--partition", "0", "--to-earliest", "--yes",
+            "--timeout", "60");
+        await page.PushAsync("Consumer groups");
+        await Expect(page.Named(AriaRole.Table, "Consumer groups of clicks").GetByRole(AriaRole.Cell))
+            .ToHaveTextAsync(["<i>web</i>", "Empty", "0", "1 of 2", "at least 2"]);
+    });
+
     [Fact]
     public Task A_form_stays_open_while_no_member_responds() => site.SeeAsync("streams", async page =>
     {
         await page.PushAsync("New topic");
         await page.Named(AriaRole.Textbox, "Name").FillAsync("draft");
-        await page.EvaluateAsync("""
-            async () => {
-              const { act } = await import("./live.js");
-              for (const node of ["n1", "n2", "n3"]) await act("lab/do", { do: "kill", node });
-            }
-            """);
+        await ActOnAllAsync(page, "kill");
         await Expect(page.Locator(".summary")).ToContainTextAsync("0 of 3 members up");
         await Expect(page.Named(AriaRole.Textbox, "Name")).ToHaveValueAsync("draft");
     });
+
+    private static async Task ActOnAllAsync(IPage page, string step) => await page.EvaluateAsync(
+        """
+        async (step) => {
+          const { act } = await import("./live.js");
+          for (const node of ["n1", "n2", "n3"]) await act("lab/do", { do: step, node });
+        }
+        """, step);
 
     private static ILocator Cell(ILocator table, string row, string column) => table.GetByRole(AriaRole.Row).Filter(new() { HasText = row }).Locator($"[data-title='{column}']");
 

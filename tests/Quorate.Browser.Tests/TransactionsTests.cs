@@ -66,6 +66,21 @@ public sealed class TransactionsTests(Site site)
         Assert.False(await page.EvaluateAsync<bool>("document.documentElement.scrollWidth > innerWidth"));
     });
 
+    [Fact]
+    public Task Reads_and_the_reasons_of_refusals_have_their_own_rows() => site.SeeAsync("transactions", async page =>
+    {
+        await SendAsync("{'keyspace':'default','then':[['get','none']]}", HttpStatusCode.OK);
+        await SendAsync("{'keyspace':'nowhere','then':[['get','none']]}", HttpStatusCode.NotFound);
+        ILocator rows = page.Named(AriaRole.Table, "Outcomes").GetByRole(AriaRole.Row);
+        foreach (string outcome in (string[])["Read only", "Refused: not found"])
+        {
+            await Expect(rows.Filter(new() { HasText = outcome }).Locator("[data-title='Total']"))
+                .ToHaveTextAsync(new Regex("^[1-9]"));
+        }
+
+        await Expect(page.Locator("main")).ToContainTextAsync(new Regex(@"Attempts per transaction:\s+[1-9]"));
+    });
+
     // Waits until a transfer that is acknowledged from now on has been checked.
     private static async Task CheckMoreAsync(ILocator verdict)
     {

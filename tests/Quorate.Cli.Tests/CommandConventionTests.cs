@@ -16,7 +16,18 @@ public sealed partial class CommandConventionTests
         Assert.Empty(root.Subcommands.Where(one => root.HeadingOf(one) is null).Select(static one => one.Name));
         string help = await HelpAsync("--help");
         Assert.Matches(@"\nRun Quorate:\n  dev  .*(\n  .*)+\n\nWork with data:\n  kv  ", help);
-        Assert.All(root.Subcommands, one => Assert.Contains($"\n  {one.Name}  ", help, StringComparison.Ordinal));
+        Assert.All(root.Subcommands, one =>
+            Assert.Equal(!one.Hidden, help.Contains($"\n  {one.Name}  ", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task The_help_lists_access_keys_only_under_user()
+    {
+        Assert.Equal(
+            ["dynamodb key", "s3 key", "sqs", "sqs key"],
+            All.Where(static one => one.Command.Hidden).Select(static one => one.Path).Order(StringComparer.Ordinal));
+        Assert.Contains("\n  key  ", await HelpAsync("user --help"), StringComparison.Ordinal);
+        Assert.DoesNotContain("\n  key  ", await HelpAsync("s3 --help"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -135,7 +146,9 @@ public sealed partial class CommandConventionTests
     [InlineData("stop", null)]
     [InlineData("login", null)]
     [InlineData("x", null)]
-    [InlineData("queue delete orders", null)]
+    [InlineData("dynamodb create", null)]
+    [InlineData("key create", "'user key'")]
+    [InlineData("txn run", "transaction or 'kv txn'")]
     [InlineData("kv delete a --yes", null)]
     [InlineData("keyspace create a --replica 3", "--replicas")]
     public async Task A_suggestion_fits_or_is_left_out(string line, string? expected)

@@ -152,6 +152,69 @@ public sealed class StreamConsoleTests : IAsyncDisposable
         await ExpectAsync("delete orders --yes", 3, "no such topic");
     }
 
+    [Fact]
+    public async Task Commands_reach_any_Kafka_keyspace_through_the_client_port()
+    {
+        await StartWithKeyspaceAsync();
+        string port = $"--endpoints {new Uri(_servers.ClientUrl("a")).Port} --timeout 30";
+        Assert.Equal((0, "topic a created\n"), await RunAsync($"stream create a --keyspace events {port}"));
+        await ExpectAsync("describe a", 0, "PARTITION");
+        (int code, string text) = await RunAsync($"stream list {port}");
+        Assert.True(code == 3 && text.Contains("no Kafka keyspace named kafka", StringComparison.Ordinal), text);
+        Assert.Equal(0, (await AdminAsync("keyspace create kafka --kind kafka")).Code);
+        await Eventually.HoldsAsync(async () => Assert.Equal(0, (await RunAsync($"stream list {port}")).Code));
+        Assert.Equal(3, (await RunAsync($"stream describe a {port}")).Code);
+        Assert.Equal(2, (await RunAsync($"stream list --keyspace events -e kafka://127.0.0.1:{KafkaPort}")).Code);
+    }
+
+    [Fact]
+    public async Task The_state_counts_dead_letters_transactions_and_JSON_requests()
+    {
+        await StartWithKeyspaceAsync();
+        await ExpectAsync("create a.dead-letters", 0, "created");
+        const string Get = "{'keyspace':'default','then':[['get','k']]}";
+        (string Part, HttpStatusCode Status)[] transactions =
+        [
+            ("{'keyspace':'events','then':[['produce','a.dead-letters','k','x']]}", HttpStatusCode.OK),
+            (Get, HttpStatusCode.OK), (Get, HttpStatusCode.OK),
+            (Get.Replace("default", "nowhere", StringComparison.Ordinal), HttpStatusCode.NotFound),
+            ("{'keyspace':'default','then':[['hop']]}", HttpStatusCode.BadRequest),
+        ];
+        foreach ((int id, (string part, HttpStatusCode status)) in transactions.Index())
+        {
+            await Eventually.HoldsAsync(async () =>
+                Assert.Equal(status, await SendAsync("v1/transactions", $"{{'id':'{id}','parts':[{part}]}}")));
+        }
+
+        Assert.Equal(HttpStatusCode.BadRequest, await SendAsync("v3/kv/put", "{}"));
+        string token = await File.ReadAllTextAsync(Path.Combine(_servers.DirectoryOf("a"), "admin-token"));
+        using var console = new HttpClient(new HttpClientHandler { UseProxy = false });
+        console.DefaultRequestHeaders.Add("Authorization", $"Bearer {token.Trim()}");
+        await Eventually.HoldsAsync(async () =>
+        {
+            JsonNode state =
+                JsonNode.Parse(await console.GetStringAsync($"{_servers.ClientUrl("a admin")}/api/state"))!;
+            Assert.Equal(
+                "the keyspace events holds 1 dead letter",
+                (string?)state["attention"]?["dead-letters-events"]?["text"]);
+            Assert.Equal(
+                [2, 2, 1, 1],
+                ((string[])["read", "refused", "missing", "invalid"])
+                    .Select(name => (int?)state["transactions"]?["totals"]![name]));
+            Assert.Contains("keyspace-not-found", state["slow"]!.ToJsonString(), StringComparison.Ordinal);
+        });
+        string metrics = await _http.GetStringAsync($"{_servers.ClientUrl("a")}/metrics");
+        Assert.Contains("call=\"/v1/transactions\",outcome=\"refused\"} 2\n", metrics, StringComparison.Ordinal);
+        Assert.Contains("call=\"/v3/kv/put\",outcome=\"refused\"} 1\n", metrics, StringComparison.Ordinal);
+
+        async Task<HttpStatusCode> SendAsync(string path, string json)
+        {
+            using var body = new StringContent(json.Replace('\'', '"'));
+            using HttpResponseMessage response = await _http.PostAsync($"{_servers.ClientUrl("a")}/{path}", body);
+            return response.StatusCode;
+        }
+    }
+
     private static (SettingKey, string) Actions => (SettingKeys.AdminActions, "true");
 
     private string KafkaPort => $"{_servers.Port("kafka")}";

@@ -245,6 +245,16 @@ public sealed class SeedTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_plan_is_printed_as_JSON()
+    {
+        await Start("a").ReadyAsync();
+        await File.WriteAllTextAsync(_file, "keyspaces: [{name: r, kind: redis}]", Stop);
+        Assert.Equal(
+            """{"dryRun":true,"changes":1,"plan":[{"keyspace":"r","action":"create","type":"keyspace","name":"r"}]}""",
+            (await ApplyAsync(ExitCode.Ok, "--dry-run", "--format", "json")).TrimEnd());
+    }
+
+    [Fact]
     public async Task The_root_of_the_cluster_does_not_pass_for_the_root_of_a_keyspace()
     {
         await Start("a").ReadyAsync();

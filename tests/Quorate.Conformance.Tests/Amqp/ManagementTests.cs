@@ -219,6 +219,11 @@ public sealed class ManagementTests(ManagedQueues server) : IClassFixture<Manage
         Assert.Equal(2, (await server.RunAsync("queue purge orders --vhost shop")).ExitCode);
         Assert.Equal(2, (int)(await server.JsonAsync("queue purge orders --vhost shop --yes"))["purged"]!);
         Assert.Equal(3, (await server.RunAsync("queue peek orders")).ExitCode);
+        const string Delete = "queue delete orders.dead --vhost shop";
+        Assert.Equal(2, (await server.RunAsync(Delete)).ExitCode);
+        Assert.Equal(3, (await server.RunAsync($"{Delete} --if-empty --yes")).ExitCode);
+        Assert.Equal(1, (int)(await server.JsonAsync($"{Delete} --if-unused --yes"))["ready"]!);
+        Assert.Equal(3, (await server.RunAsync($"{Delete} --yes")).ExitCode);
     }
 
     // Each redriven message expires again at once, and returns behind the others.

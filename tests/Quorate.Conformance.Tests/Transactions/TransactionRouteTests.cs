@@ -151,6 +151,8 @@ public sealed class TransactionRouteTests(TransactionRouteTests.Server server)
         Tool.Result failed = Run(Create);
         Assert.Equal(
             (3, "condition-failed"), (failed.ExitCode, (string?)JsonNode.Parse(failed.Output)!["error"]!["code"]));
+        Assert.EndsWith("\na: parts[0].if[0] is false\n", Run(Create, "-f", "text").Output, StringComparison.Ordinal);
+        Assert.StartsWith("Committed by", Run(Create, "--id", "cli", "-f", "text").Output, StringComparison.Ordinal);
         Assert.Equal(2, Run("{").ExitCode);
         Assert.Equal(2, Run("""{"parts":[{"keyspace":"a","then":[["hop"]]}]}""").ExitCode);
         Assert.Equal(3, Run("""{"parts":[{"keyspace":"nowhere","then":[["get","k"]]}]}""").ExitCode);

@@ -111,6 +111,94 @@ public sealed class StreamPageTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData(1, "", "3 4 5 6 7 8")]
+    [InlineData(2, "", "3 4 5 6 7 8")]
+    [InlineData(50, "odd", "3 5 7")]
+    public async Task A_tail_has_each_new_message_once_and_follows_all_partitions(
+        int limit, string filter, string expected)
+    {
+        string search = $"\"limit\":{limit},\"filter\":\"{filter}\"";
+        List<JsonNode> pages = await FollowAsync(search, last: null);
+        await AppendAsync(0, 3, 6, 7);
+        await AppendAsync(2, 4, 5, 8);
+        pages = await FollowAsync(search, pages[^1]);
+        Assert.Equal(expected, string.Join(' ', pages.SelectMany(MessagesOf).Select(static one => one["time"])));
+        Assert.Empty((await FollowAsync(search, pages[^1])).SelectMany(MessagesOf));
+    }
+
+    [Fact]
+    public async Task A_tail_stays_near_the_end_and_counts_what_it_skips()
+    {
+        await AppendAsync(0, [.. Enumerable.Range(0, 100)]);
+        await AppendAsync(1, 200);
+        List<JsonNode> pages = await FollowAsync("\"limit\":100", last: null);
+        Assert.Equal((TailRanges.FirstMessages, 0), CountsOf(pages));
+        await AppendAsync(0, [.. Enumerable.Range(1000, 2000)]);
+        await AppendAsync(1, 300);
+        JsonNode before = pages[^1];
+        pages = await FollowAsync("\"limit\":100", before);
+        Assert.Equal((TailRanges.MaxBacklog, 2001 - TailRanges.MaxBacklog), CountsOf(pages));
+        Assert.Contains(pages.SelectMany(MessagesOf), static one => (int)one["partition"]! == 1);
+        Assert.Equal((1000, 0), CountsOf(await FollowAsync("\"limit\":100,\"filter\":\"odd\"", before)));
+
+        // The offsets of a deleted topic are beyond the end of its successor.
+        await AskAsync(StreamActions.DeleteTopicAsync, """{"topic":"orders"}""");
+        await AskAsync(StreamActions.CreateTopicAsync, """{"topic":"orders"}""");
+        await AppendAsync(0, 1);
+        Assert.Equal((1, 0), CountsOf(await FollowAsync("\"limit\":100", pages[^1])));
+
+        static (int Shown, int Passed) CountsOf(List<JsonNode> all) =>
+            (all.SelectMany(MessagesOf).Count(), all.Sum(static page => (int)page["passed"]!));
+    }
+
+    [Fact]
+    public async Task A_tail_waits_at_an_open_transaction()
+    {
+        InitProducerIdResponse producer = await _client.AskAsync(
+            new InitProducerIdRequest { TransactionalId = "t", TransactionTimeoutMs = 900_000 }, 1,
+            static response => response, default);
+        (long id, short epoch) = (producer.ProducerId, producer.ProducerEpoch);
+        var add = new AddPartitionsToTxnRequest
+        {
+            TransactionalId = "t",
+            ProducerId = id,
+            ProducerEpoch = epoch,
+            Topics = [new() { Name = "orders", Partitions = [0] }],
+        };
+        await _client.AskAsync(add, 1, static response => response, default);
+        var batch = new ByteWriter();
+        RecordBatch.Write(batch, [new(null, null) { Time = 1 }], id, epoch, 0, BatchAttributes.Transactional);
+        await AppendAsync(0, batch.ToArray());
+        await AppendAsync(0, 2);
+        JsonNode open = Assert.Single(await FollowAsync("\"limit\":100", last: null));
+        Assert.Empty(MessagesOf(open));
+        Assert.Equal("0", (string?)open["hidden"]!["from"]);
+        await _client.AskAsync(
+            new EndTxnRequest { TransactionalId = "t", ProducerId = id, ProducerEpoch = epoch, Commits = true }, 1,
+            static response => response, default);
+        Assert.Equal(2, (await FollowAsync("\"limit\":100", open)).SelectMany(MessagesOf).Count());
+    }
+
+    [Fact]
+    public async Task A_topic_lists_its_groups_with_their_lag_in_that_topic()
+    {
+        await AskAsync(StreamActions.CreateTopicAsync, """{"topic":"other"}""");
+        await AskAsync(StreamActions.ProduceAsync, """{"topic":"other"}""");
+        await AppendAsync(0, 1, 2, 3);
+        await AppendAsync(1, 4);
+        await ResetAsync("""{"group":"billing","topic":"orders","position":"earliest"}""");
+        await ResetAsync("""{"group":"billing","topic":"other","position":"earliest"}""");
+        await ResetAsync("""{"group":"audit","topic":"orders","partition":1,"position":"earliest"}""");
+        await ResetAsync("""{"group":"orders","topic":"other","position":"earliest"}""");
+        JsonNode page =
+            await AskAsync(StreamOverview.ReadAsync, """{"topic":"orders","find":"orders","consumers":true}""");
+        Assert.Equal(
+            [("billing", 3, 4), ("audit", 1, 1)],
+            page["topic"]!["consumers"]!.AsArray()
+                .Select(static one => ((string)one!["name"]!, (int)one["committed"]!, (int)one["lag"]!)));
+    }
+
     // Each batch decompresses to 3 MiB, so the 24 of them exceed what one request scans.
     [Theory]
     [InlineData("latest", 0)]
@@ -235,6 +323,7 @@ public sealed class StreamPageTests : IAsyncLifetime
     {
         await AskAsync(StreamActions.CreateTopicAsync, """{"topic":"salaries"}""");
         await AppendAsync(0, 1);
+        await ResetAsync("""{"group":"billing","topic":"orders","position":"earliest"}""");
         await _door.Node.AllowAsync(new Acl(
             AclResource.Topic, AclPattern.Literal, "orders", "User:alice", "10.0.0.2", AclOperation.Read,
             AclPermission.Allow));
@@ -245,13 +334,15 @@ public sealed class StreamPageTests : IAsyncLifetime
         Assert.True(await alice.TryLoginAsync(new DashboardLogin("alice", "alice"), default));
         Assert.True(await _client.TryLoginAsync(new DashboardLogin("alice", "alice"), default));
 
-        const string Orders = """{"topic":"orders","group":"billing","position":"earliest"}""";
+        const string Orders = """{"topic":"orders","group":"billing","position":"earliest","consumers":true}""";
         Assert.Empty((await AskAsync(StreamOverview.ReadAsync, Orders))["topics"]!.AsArray()); // From another host.
         JsonNode page = await AskAsync(StreamOverview.ReadAsync, Orders, alice);
         Assert.Equal("""[{"name":"orders","partitions":3,"records":1,"appended":1}]""", page["topics"]!.ToJsonString());
         Assert.Null(page["topic"]!["settings"]);
+        Assert.Empty(page["topic"]!["consumers"]!.AsArray());
         Assert.Single(MessagesOf(await AskAsync(MessageSearch.ReadAsync, Orders, alice)));
         await RefusedAsync(MessageSearch.ReadAsync, """{"topic":"salaries"}""");
+        await RefusedAsync(MessageSearch.ReadAsync, """{"topic":"salaries","follow":true}""");
         await RefusedAsync(StreamActions.ProduceAsync, Orders);
         await RefusedAsync(StreamActions.CreateTopicAsync, """{"topic":"mine"}""");
         await RefusedAsync(StreamActions.DeleteTopicAsync, Orders);
@@ -277,6 +368,21 @@ public sealed class StreamPageTests : IAsyncLifetime
             after = pages[^1]["next"]?.ToJsonString() ?? "";
         }
         while (after.Length > 0);
+        return pages;
+    }
+
+    // Reads a tail until it is at the end.
+    private async Task<List<JsonNode>> FollowAsync(string search, JsonNode? last)
+    {
+        List<JsonNode> pages = [];
+        do
+        {
+            Assert.InRange(pages.Count, 0, 50);
+            string after = last?["next"]!.ToJsonString() ?? "null";
+            pages.Add(last = await AskAsync(
+                MessageSearch.ReadAsync, $$"""{"topic":"orders","follow":true,{{search}},"after":{{after}}}"""));
+        }
+        while ((int)last["behind"]! > 0);
         return pages;
     }
 

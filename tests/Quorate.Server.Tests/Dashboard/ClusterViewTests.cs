@@ -146,6 +146,26 @@ public sealed class ClusterViewTests
         Assert.Equal((300.0, 0.25, 0.5), (rates.Number("requests"), rates.Number("p50"), rates.Number("p99")));
     }
 
+    // Two members believe that they lead shard 7.
+    [Fact]
+    public void Dead_letters_are_added_up_by_keyspace_and_hidden_from_other_tenants()
+    {
+        SeenNode[] nodes = Told.Cluster(3, static reports =>
+        {
+            reports[0]["node"]!["deadLetters"] = new JsonObject { ["7"] = Shard("a", 1000), ["9"] = Shard("b", 1) };
+            reports[1]["node"]!["deadLetters"] = new JsonObject { ["7"] = Shard("a", 1000), ["8"] = Shard("a", 45) };
+        });
+        Assert.Equal(
+            ["the keyspace a holds 1,045 dead letters", "the keyspace b holds 1 dead letter"],
+            ClusterView.Scene("n1", nodes).Object("attention").Select(static one => one.Value.Text("text")));
+        JsonObject own = TenantView.Scene("n1", nodes, static keyspace => keyspace == "b");
+        Assert.Equal(["dead-letters-b"], own.Object("attention").Select(static one => one.Key));
+        Assert.DoesNotContain("streams/a", own.ToJsonString(), StringComparison.Ordinal);
+
+        static JsonObject Shard(string keyspace, int count) =>
+            new() { ["keyspace"] = keyspace, ["count"] = count, ["page"] = $"streams/{keyspace}" };
+    }
+
     // Property: whatever a node of another release, or a broken one, says, there is a scene, and no member of it is null.
     [Fact]
     public void Nothing_that_a_node_says_breaks_the_scene()

@@ -129,6 +129,45 @@ public sealed class KeyRoutesTests
         Assert.Equal(400, (await door.Ask("keys/delete", cookie, new JsonObject { ["keyspace"] = "cache" })).Status);
     }
 
+    [Theory]
+    [InlineData("", ":")]
+    [InlineData("*", "::")]
+    [InlineData("a:", "[")]
+    public async Task The_pages_of_a_tree_count_each_key_once(string prefix, string delimiter)
+    {
+        await using DashboardDoor door = await DashboardDoor.Open(RedisKind.Machine);
+        string cookie = await door.OpenLink();
+        var random = new Random(7);
+        string[] keys =
+        [
+            .. Enumerable.Range(0, 3000)
+                .Select(_ => new string(random.GetItems("ab*[::é\0".AsSpan(), random.Next(1, 7)))).Distinct(),
+        ];
+        await Run(door, [.. keys.Select(static key => $"SET {key} 1")]);
+        List<string> counted = [];
+        JsonObject question = Redis(prefix);
+        question["delimiter64"] = Convert.ToBase64String(Encoding.UTF8.GetBytes(delimiter));
+        for (string? after = "0"; after is not null;)
+        {
+            question["after"] = after;
+            JsonNode page = (await door.Ask("keys/list", cookie, question)).Body;
+            Assert.InRange(page["rows"]!.AsArray().Count, 0, 200);
+            counted.AddRange(page["rows"]!.AsArray().Select(NameOf));
+            counted.AddRange(page["folders"]!.AsArray()
+                .SelectMany(static folder => Enumerable.Repeat($"{NameOf(folder)}...", (int)folder!["count"]!)));
+            after = (string?)page["next"];
+        }
+
+        IEnumerable<string> expected = keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal)).Select(key =>
+            key.IndexOf(delimiter, prefix.Length, StringComparison.Ordinal) is >= 0 and int at
+                ? $"{key[..(at + delimiter.Length)]}..."
+                : key);
+        Assert.Equal(expected.Order(StringComparer.Ordinal), counted.Order(StringComparer.Ordinal));
+
+        static string NameOf(JsonNode? row) =>
+            Encoding.UTF8.GetString(Convert.FromBase64String((string)row!["key64"]!));
+    }
+
     [Fact]
     public async Task A_redis_keyspace_with_a_password_asks_for_it()
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text;
@@ -31,12 +30,12 @@ internal sealed class RedisKeys(DoorHost host, INodeClient node, Keyspace keyspa
     /// <inheritdoc/>
     public ValueTask<DashboardAnswer> ListAsync(KeyQuestion question, DashboardRequest request)
     {
-        long begun = Stopwatch.GetTimestamp();
+        long begun = node.Time.GetTimestamp();
         var page = new KeyPage(question);
         int slot = CommandSlot.OfCursor(Encoding.Latin1.GetBytes(page.Cursor));
         return ReadAsync(question, request, slot, maxReplyBytes: null, async read =>
         {
-            if (await page.ScanAsync(read, () => Stopwatch.GetElapsedTime(begun) < MaxScanTime).ConfigureAwait(false)
+            if (await page.ScanAsync(read, () => node.Time.GetElapsedTime(begun) < MaxScanTime).ConfigureAwait(false)
                 is { } error)
             {
                 return RedisErrors.Answer(error, keyspace.Name);
