@@ -66,7 +66,7 @@ function Node({ node, groups }) {
     ]} />${moreOwn}`}`;
 }
 
-const Matrix = ({ nodes, links }) => html`<table class="matrix">
+const Matrix = ({ nodes, links }) => html`<table class="matrix" tabindex="0">
   <thead><tr><td>From ↓ to →</td>${nodes.map((node) => html`<th scope="col" key=${node.name}>${node.name}</th>`)}</tr></thead>
   <tbody>${nodes.map((from) => html`<tr key=${from.name}><th scope="row">${from.name}</th>${nodes.map((to) => html`
     <td key=${to.name}>${from === to ? html`<span class="quiet">–</span>` : html`<${Link} of=${links[`${from.name}>${to.name}`]} />`}</td>`)}</tr>`)}</tbody>
