@@ -28,7 +28,7 @@ public sealed class TransactionRatesTests
         JsonObject sum = ClusterView.Scene("n1", nodes.Without(4)).Object("transactions");
         Assert.Equal((6, 2), (sum["rates"].Number("committed"), sum["rates"].Number("condition_failed")));
         Assert.Equal((32, 0), (sum["totals"].Number("committed"), sum["totals"].Number("conflict")));
-        Assert.Equal(0, sum["totals"]!["read"].AsNumber());
+        Assert.Equal(0, ClusterView.Scene("n1", nodes[..2])["transactions"]!["totals"]!["read"].AsNumber());
         nodes[0].Report!["transactions"] = rates.Report(meter, now: 4000, FeatureLevel.ConsoleDetails - 1);
         Assert.Null(ClusterView.Scene("n1", nodes[..2])["transactions"]!["totals"]!["read"]);
         Assert.InRange(sum.Number("p99"), 10, 25);

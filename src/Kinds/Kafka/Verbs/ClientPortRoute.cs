@@ -46,7 +46,8 @@ internal sealed class ClientPortRoute(Uri[] urls, EndpointAccess access, TimeSpa
                 return (_link = new(_cluster, access.Connect(urls), Keyspace, timeout, stop)).Open;
             }
 
-            await RequireOwnAsync(local, $"the cluster has no Kafka keyspace named {Keyspace}", stop);
+            await RequireOwnAsync(
+                local, $"the cluster has no Kafka keyspace named {Keyspace}; --keyspace chooses another", stop);
         }
         catch (RpcFailure e) when (e.Kind == FailureKind.Final)
         {

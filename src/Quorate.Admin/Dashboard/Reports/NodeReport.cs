@@ -98,7 +98,8 @@ public sealed class NodeReport(INodeClient node, Func<NodeCounters> counters, Ev
         if (Host?.Slow.Traces is { } traces) { report["traces"] = new JsonArray([.. traces.Recent.After(isSameRun ? asked.Traces : 0).Select(static trace => TraceReport.Of(trace.Number, trace.Item))]); }
         if (node.Level >= FeatureLevel.TransactionReports && Host is { } host)
         {
-            report[TransactionRates.Part] = _transactions.Report(host.Transactions, Environment.TickCount64, node.Level);
+            report[TransactionRates.Part] =
+                _transactions.Report(host.Transactions, Environment.TickCount64, node.Level);
         }
 
         if (node.Level >= SafetyQuestion.Level && Host?.Doors.OfType<RpcServer>().FirstOrDefault() is { } door)

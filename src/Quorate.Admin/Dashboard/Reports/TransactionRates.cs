@@ -12,7 +12,8 @@ internal sealed class TransactionRates
 
     private const string Attempts = "attempts";
 
-    private static readonly string[] Counters = [.. TransactionMeter.Endings, Attempts, .. TransactionMeter.DetailNames];
+    private static readonly string[] Counters =
+        [.. TransactionMeter.Endings, Attempts, .. TransactionMeter.DetailNames];
 
     private readonly RecentCounts _recent = new();
 

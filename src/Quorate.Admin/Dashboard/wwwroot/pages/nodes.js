@@ -47,7 +47,8 @@ function Node({ node, groups }) {
       "Write pressure": node.queues?.pressure !== undefined && `${count(node.queues.pressure / 10)} %`,
       ...Object.fromEntries(Object.entries(node.connections ?? {}).map(([door, number]) => [`${door} connections`, count(number)])),
     }} />
-    ${calls.length > 0 && html`<h3>Requests in the last 10 seconds</h3><${Table} label=${`Requests of ${node.name}`} rows=${firstCalls} keyOf=${(call) => call.name} columns=${[
+    ${calls.length > 0 && html`<h3>Requests in the last 10 seconds</h3><${Table} label=${`Requests of ${node.name}`}
+      rows=${firstCalls} keyOf=${(call) => call.name} columns=${[
       { title: "Request", cell: (call) => call.name.split(" ").slice(2).join(" ") },
       { title: "Protocol", cell: (call) => call.name.split(" ")[0] },
       { title: "Keyspace", cell: (call) => call.name.split(" ")[1] },
@@ -56,7 +57,8 @@ function Node({ node, groups }) {
       { title: "p50", cell: (call) => span(call.p50), isNumber: true },
       { title: "p99", cell: (call) => span(call.p99), isNumber: true },
     ]} />${moreCalls}`}
-    ${own.length > 0 && html`<h3>Replicas</h3><${Table} label=${`Replicas of ${node.name}`} rows=${firstOwn} keyOf=${({ group }) => group.number} columns=${[
+    ${own.length > 0 && html`<h3>Replicas</h3><${Table} label=${`Replicas of ${node.name}`}
+      rows=${firstOwn} keyOf=${({ group }) => group.number} columns=${[
       { title: "Shard", cell: ({ group }) => html`<a href=${link("keyspaces", [group.number])}>${group.title}</a>` },
       { title: "Role", cell: ({ replica }) => html`<${Role} of=${replica.role} isOld=${replica.isOld} />` },
       { title: "Term", cell: ({ replica }) => count(replica.term), isNumber: true },
