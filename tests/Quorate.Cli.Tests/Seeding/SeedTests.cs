@@ -250,7 +250,8 @@ public sealed class SeedTests : IAsyncDisposable
         await Start("a").ReadyAsync();
         await File.WriteAllTextAsync(_file, "keyspaces: [{name: r, kind: redis}]", Stop);
         Assert.Equal(
-            """{"dryRun":true,"changes":1,"plan":[{"keyspace":"r","action":"create","type":"keyspace","name":"r"}]}""",
+            """{"dryRun":true,"changes":1,"plan":"""
+            + """[{"keyspace":"default","action":"create","type":"keyspace","name":"r"}]}""",
             (await ApplyAsync(ExitCode.Ok, "--dry-run", "--format", "json")).TrimEnd());
     }
 
