@@ -98,9 +98,7 @@ public sealed class StreamsTests(Site site)
         await page.UnrouteAllAsync(new() { Behavior = UnrouteBehavior.Wait });
         await Expect(values).ToHaveTextAsync(["3", "2", "<b>1</b>"]);
 
-        Stream(
-            null, "reset-offsets", "<i>web</i>", "--topic", "clicks", "--partition", "0", "--to-earliest", "--yes",
-            "--timeout", "60");
+        Stream(null, "reset-offsets", "<i>web</i>", "--topic", "clicks", "--partition", "0", "--to-earliest", "--yes");
         await page.PushAsync("Consumer groups");
         await Expect(page.Named(AriaRole.Table, "Consumer groups of clicks").GetByRole(AriaRole.Cell))
             .ToHaveTextAsync(["<i>web</i>", "Empty", "0", "1 of 2", "at least 2"]);
@@ -139,5 +137,7 @@ public sealed class StreamsTests(Site site)
         await Expect(messages).ToContainTextAsync("Avro schema 1");
     });
 
-    private string Stream(string? input, params string[] words) => Tool.Run(ServerProcess.Binary, ["stream", .. words, "--endpoints", site.KafkaPort], input).Succeeded();
+    private string Stream(string? input, params string[] words) => Tool.Run(
+        ServerProcess.Binary, ["stream", .. words, "--endpoints", site.KafkaPort, "--timeout", "60"], input)
+        .Succeeded();
 }
