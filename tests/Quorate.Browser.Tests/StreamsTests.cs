@@ -74,6 +74,36 @@ public sealed class StreamsTests(Site site)
         await Expect(page.Locator("main")).ToContainTextAsync("No topic matches.");
     });
 
+    // Goal: no message is lost or repeated across a pause and failed requests.
+    [Fact]
+    public Task A_topic_has_a_live_tail_and_its_groups() => site.SeeAsync("streams", async page =>
+    {
+        Stream(null, "create", "clicks", "--partitions", "2");
+        Stream("<b>1</b>\n", "produce", "clicks", "--partition", "0");
+        await page.Named(AriaRole.Link, "clicks").ClickAsync();
+        await page.PushAsync("Live tail");
+        ILocator values = page.Named(AriaRole.Table, "Live tail of clicks").Locator("[data-title='Value']");
+        await Expect(values).ToHaveTextAsync(["<b>1</b>"]);
+        Stream("2\n", "produce", "clicks", "--partition", "1");
+        await Expect(values).ToHaveTextAsync(["2", "<b>1</b>"]);
+
+        await page.PushAsync("Pause");
+        await Expect(page.Named(AriaRole.Button, "Resume")).ToBeVisibleAsync();
+        Stream("3\n", "produce", "clicks", "--partition", "0");
+        await Expect(page.Locator("main h2")).ToContainTextAsync("3 messages");
+        await Expect(values).ToHaveCountAsync(2);
+        await page.RouteAsync("**/api/streams/messages", static route => route.AbortAsync());
+        await page.PushAsync("Resume");
+        await Expect(page.Locator("main b[role=status]")).ToHaveTextAsync("Retrying");
+        await page.UnrouteAllAsync(new() { Behavior = UnrouteBehavior.Wait });
+        await Expect(values).ToHaveTextAsync(["3", "2", "<b>1</b>"]);
+
+        Stream(null, "reset-offsets", "<i>web</i>", "--topic", "clicks", "--partition", "0", "--to-earliest", "--yes");
+        await page.PushAsync("Consumer groups");
+        await Expect(page.Named(AriaRole.Table, "Consumer groups of clicks").GetByRole(AriaRole.Cell))
+            .ToHaveTextAsync(["<i>web</i>", "Empty", "0", "1 of 2", "at least 2"]);
+    });
+
     [Fact]
     public Task A_form_stays_open_while_no_member_responds() => site.SeeAsync("streams", async page =>
     {
@@ -107,5 +137,7 @@ public sealed class StreamsTests(Site site)
         await Expect(messages).ToContainTextAsync("Avro schema 1");
     });
 
-    private string Stream(string? input, params string[] words) => Tool.Run(ServerProcess.Binary, ["stream", .. words, "--endpoints", site.KafkaPort], input).Succeeded();
+    private string Stream(string? input, params string[] words) => Tool.Run(
+        ServerProcess.Binary, ["stream", .. words, "--endpoints", site.KafkaPort, "--timeout", "60"], input)
+        .Succeeded();
 }
