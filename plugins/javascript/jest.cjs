@@ -6,6 +6,7 @@ const { openPool } = require("./src/pool.cjs");
  * @property {object} [globals]
  * @property {string[]} [setupFiles]
  * @property {string[]} [setupFilesAfterEnv]
+ * @property {string[]} [unmockedModulePathPatterns]
  * @property {(string | Config)[]} [projects]
  */
 
@@ -41,6 +42,7 @@ function addSetup(config, port) {
     globals: { ...config.globals, quoratePool: port },
     setupFiles: [path.join(__dirname, "src", "jest-setup.cjs"), ...(config.setupFiles ?? [])],
     setupFilesAfterEnv: [path.join(__dirname, "src", "jest-hooks.cjs"), ...(config.setupFilesAfterEnv ?? [])],
+    unmockedModulePathPatterns: ["/quorate-testing/", ...(config.unmockedModulePathPatterns ?? [])],
   };
 }
 

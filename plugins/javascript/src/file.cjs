@@ -2,7 +2,7 @@
 const net = require("node:net");
 const { createInterface } = require("node:readline");
 const { threadId } = require("node:worker_threads");
-const { apply, diverted, restore } = require("./variables.cjs");
+const { apply, complete, diverted, restore } = require("./variables.cjs");
 
 // The state is global, because a runner can load this module again for a test.
 const key = Symbol.for("quorate-testing");
@@ -44,6 +44,7 @@ class TestFile {
           "Remove that setting from the set-up file, the .env file or the module that makes it.",
       );
     }
+    complete(this.variables);
   }
 
   refuseConcurrentTest() {

@@ -51,6 +51,20 @@ exports.restore = (variables) => {
   }
 };
 
+/**
+ * Sets the missing variables again, and removes a profile that no file defines. SDKs would fail on it.
+ * @param {Variables} variables
+ */
+exports.complete = ({ values }) => {
+  for (const [name, value] of Object.entries(values)) {
+    process.env[name] ??= value;
+  }
+  if (["AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"].every((name) => process.env[name] === values[name])) {
+    delete process.env.AWS_PROFILE;
+    delete process.env.AWS_DEFAULT_PROFILE;
+  }
+};
+
 /** @param {NodeJS.ProcessEnv} env */
 function overrides(env) {
   return Object.keys(env).filter((name) => /^AWS_ENDPOINT_URL_|^AWS_IGNORE_CONFIGURED_ENDPOINT_URLS$/.test(name));

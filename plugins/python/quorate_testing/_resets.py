@@ -19,7 +19,8 @@ class Resets:
         self._diverted: list[str] = []
         self._sharing: object = None  # The module or class whose tests now share their data.
         self._is_clean = True  # No fixture of a wider scope has run since the last reset.
-        self._wider: set[str] = set()
+        self._wider: set[str] = set()  # The project's fixtures of wider scopes that have run.
+        self._erased: set[str] = set()  # Those of them that a reset has followed.
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self, item: pytest.Item) -> None:
@@ -28,17 +29,31 @@ class Resets:
         else:
             self._cluster.variables.restore()  # The previous test may have left them changed.
         self._check_variables()
+        self._cluster.variables.complete()
         sharing = _sharing_scope(item)
         if not self._running.locked() and (sharing is None or sharing is not self._sharing):
             self._reset()
         self._sharing = sharing
 
-    @pytest.hookimpl(tryfirst=True)
-    def pytest_fixture_setup(self, fixturedef: Any) -> None:
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_fixture_setup(self, fixturedef: Any, request: pytest.FixtureRequest) -> Generator[None, Any, None]:
+        name, is_in_conftest = fixturedef.argname, "conftest" in fixturedef.func.__module__
         if fixturedef.scope != "function":
             self._is_clean = False
-            if fixturedef.baseid or "conftest" in fixturedef.func.__module__:  # It is the project's own.
-                self._wider.add(fixturedef.argname)
+            if fixturedef.baseid or is_in_conftest:  # It is the project's own.
+                self._wider.add(name)
+                self._erased.discard(name)
+
+        # A test may divert a variable on purpose. An autouse fixture is a setting of the project.
+        is_setting = fixturedef.scope == "function" and is_in_conftest and _is_automatic(request.node, name)
+        before = self._cluster.variables.diverted() if is_setting else []
+        yield
+        if is_setting:
+            self._diverted += [one for one in self._cluster.variables.diverted() if one not in before]
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_call(self) -> None:
+        self._refuse_diverted()
 
     # It runs after the fixtures of wider scopes, and before the project's other fixtures.
     @pytest.fixture(autouse=True)
@@ -64,11 +79,12 @@ class Resets:
     @pytest.hookimpl(hookwrapper=True)
     def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Any, None]:
         report = (yield).get_result()
-        wider = sorted(self._wider.intersection(getattr(item, "fixturenames", [])))
-        if report.failed and wider and _sharing_scope(item) is None:
+        erased = sorted(self._erased.intersection(getattr(item, "fixturenames", [])))
+        if report.failed and erased:
             advice = (
-                f"Quorate was reset after these fixtures ran: {', '.join(wider)}. If the test needs their data, "
-                "put it into the seed, give them the function scope, or mark the module with quorate_share_data."
+                f"Quorate was reset after these fixtures ran: {', '.join(erased)}. If the test needs their data, "
+                "put it into the seed or give them the function scope. A module with the marker quorate_share_data "
+                "keeps the data of its own fixtures."
             )
             report.sections.append(("Quorate", advice))
 
@@ -78,16 +94,27 @@ class Resets:
         except ClusterError as error:
             raise pytest.fail.Exception(str(error), pytrace=False) from None
         self._is_clean = True
+        self._erased |= self._wider
 
     def _check_variables(self) -> None:
         # Clients may have read the variables already, so no later test runs either.
         self._diverted = self._diverted or self._cluster.variables.diverted()
+        self._refuse_diverted()
+
+    def _refuse_diverted(self) -> None:
         if self._diverted:
             pytest.fail(
                 f"The project has changed {', '.join(self._diverted)}, so its clients would not reach Quorate. "
                 "Remove that setting from conftest.py, the .env file or the fixture that makes it.",
                 pytrace=False,
             )
+
+
+def _is_automatic(item: pytest.Item, fixture: str) -> bool:
+    """Pytest has no public name for the fixtures with autouse."""
+    info = getattr(item, "_fixtureinfo", None)
+    is_used = any(fixture in mark.args for mark in item.iter_markers("usefixtures"))
+    return info is not None and fixture in info.initialnames and fixture not in info.argnames and not is_used
 
 
 def _sharing_scope(item: pytest.Item) -> object:

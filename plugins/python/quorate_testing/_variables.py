@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 _ADDRESS = re.compile(r"[\w.-]+:\d+")
 _OVERRIDES_ENDPOINT = re.compile(r"AWS_ENDPOINT_URL_|AWS_IGNORE_CONFIGURED_ENDPOINT_URLS$")
+_PROFILE_FILES = ("AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE")
 
 
 @dataclass(frozen=True)
@@ -37,3 +38,11 @@ class Variables:
                 os.environ[name] = self.values[name]
             else:
                 del os.environ[name]
+
+    def complete(self) -> None:
+        """Sets the missing variables again, and removes a profile that no file defines. SDKs would fail on it."""
+        for name, value in self.values.items():
+            os.environ.setdefault(name, value)
+        if all(os.environ[name] == self.values[name] for name in _PROFILE_FILES):
+            for name in ("AWS_PROFILE", "AWS_DEFAULT_PROFILE"):
+                os.environ.pop(name, None)

@@ -68,6 +68,7 @@ public sealed class CarelessProjectTests(PackagedBinary packaged) : IClassFixtur
     [Theory]
     [InlineData("os.environ['REDIS_URL'] = 'redis://127.0.0.1:1'")]
     [InlineData("@pytest.fixture(scope='session', autouse=True)\ndef divert(): del os.environ['REDIS_URL']")]
+    [InlineData("@pytest.fixture(autouse=True)\ndef divert(monkeypatch): monkeypatch.delenv('REDIS_URL')")]
     public void No_test_runs_after_conftest_has_diverted_an_endpoint(string code)
     {
         _project.Write("conftest.py", $"import os, pytest\n{code}");
@@ -84,25 +85,56 @@ public sealed class CarelessProjectTests(PackagedBinary packaged) : IClassFixtur
     {
         _project.Write("odd.test.js", """
             test.each([1, 2])("removes it", () => {
-              expect(process.env.AWS_ENDPOINT_URL).toBeDefined();
-              delete process.env.AWS_ENDPOINT_URL;
+              for (const name of ["AWS_ENDPOINT_URL", "AWS_CONFIG_FILE"]) {
+                expect(process.env[name]).toBeDefined();
+                delete process.env[name];
+              }
             });
             """);
         _project.Write("test_odd.py", """
             import os
-            def test_1(): del os.environ["AWS_ENDPOINT_URL"]
-            def test_2(): del os.environ["AWS_ENDPOINT_URL"]
+            def test_1(): del os.environ["AWS_ENDPOINT_URL"], os.environ["AWS_CONFIG_FILE"]
+            def test_2(): del os.environ["AWS_ENDPOINT_URL"], os.environ["AWS_CONFIG_FILE"]
             """);
         Assert.Contains("2 passed", _project.Passes(command), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void A_test_that_misses_the_data_of_a_wider_fixture_gets_advice()
+    [Theory]
+    [InlineData("jest odd --automock")]
+    [InlineData("python -m pytest test_odd.py")]
+    public void A_profile_that_a_module_has_set_is_removed(string command)
     {
+        _project.Write("odd.test.js", """
+            process.env.AWS_PROFILE = "own";
+            test("has none", () => expect(process.env.AWS_PROFILE).toBeUndefined());
+            """);
         _project.Write("test_odd.py", """
+            import os
+            os.environ["AWS_PROFILE"] = "own"
+            def test(): assert "AWS_PROFILE" not in os.environ
+            """);
+        Assert.Contains("1 passed", _project.Passes(command), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void TypeScript_finds_the_types_with_the_module_resolution_of_CommonJS()
+    {
+        _project.Write("config.ts", "import { withQuorate } from 'quorate-testing/jest'; withQuorate({});");
+        _project.Passes(
+            "node /usr/local/lib/quorate-clients/node_modules/@typescript/old/bin/tsc --noEmit --skipLibCheck "
+            + "--module commonjs --moduleResolution node10 --ignoreDeprecations 6.0 config.ts");
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("def test_first(sold): pass\n@pytest.mark.quorate_share_data")]
+    public void A_test_that_misses_the_data_of_a_wider_fixture_gets_advice(string before)
+    {
+        _project.Write("test_odd.py", $"""
             import pytest
             @pytest.fixture(scope="module")
             def sold(sell): sell()
+            {before}
             def test(sold, sell): assert sell() == 5
             """);
         _project.Fails("python -m pytest test_odd.py", "Quorate was reset after these fixtures ran: sell, sold.");
