@@ -24,7 +24,7 @@ internal static class MemberReset
 
         bool startsLocked = settings.InitialRootPasswordFile.Length > 0;
         ulong id = seed is null ? Convert.ToUInt64(startsLocked) : IdOf(seed.File);
-        IEnumerable<SeededKeyspace> promised = settings.KeyspaceListens.Where(static listen => listen.IsMade)
+        IEnumerable<SeededKeyspace> promised = settings.KeyspaceListens.Where(static one => one.MadeKind is not null)
             .Select(static listen => new SeededKeyspace(listen.Keyspace, listen.MadeKind!.Machine.Id));
         IResetDoor[] tracking = [.. doors.Doors.OfType<IResetDoor>()];
         foreach (IResetDoor door in tracking) { door.TrackClients(); }

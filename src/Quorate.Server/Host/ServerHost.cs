@@ -75,6 +75,7 @@ internal static class ServerHost
 
             string? rootPassword = RootPassword.Read(settings);
             seedFile = settings.Seed.Length > 0 ? new(settings.Seed, surroundings.SeedRegion) : null;
+            settings = seedFile?.TakeShardedKeyspaces(settings) ?? settings;
 
             // A pod may set its directory aside. Without its key, it would then start a member in plaintext.
             if (settings.StatefulSetReplicas > 0) { KeysFile.Read(new RealFileSystem(settings.DataDir), masterKeys); }
@@ -407,7 +408,7 @@ internal static class ServerHost
                 await seed.ApplyOnceAsync(stop);
 
                 // A port may have been waiting for a keyspace of the seed.
-                if (settings.KeyspaceListens.Any(one => !one.IsMade && seed.Keyspaces.Contains(one.Keyspace)))
+                if (settings.KeyspaceListens.Any(one => one.MadeKind is null && seed.Keyspaces.Contains(one.Keyspace)))
                 {
                     await waiter.WaitAsync(isJoining: false, member.Keyspaces, stop);
                 }

@@ -1,6 +1,7 @@
 using Quorate.Doors;
 using Quorate.Doors.Kinds;
 using Quorate.Doors.Seeding;
+using Quorate.Settings;
 using Quorate.StateMachines;
 using Quorate.StateMachines.Cluster;
 
@@ -76,6 +77,18 @@ internal sealed class SeedFile : ISeedSource
             return e.Message.Split('\n');
         }
     }
+
+    /// <summary>Keeps the ports from creating, with one shard, a keyspace that it declares with several.</summary>
+    public ServerSettings TakeShardedKeyspaces(ServerSettings settings) => settings with
+    {
+        KeyspaceListens =
+        [
+            .. settings.KeyspaceListens.Select(one => one with
+            {
+                IsLeftToSeed = _keyspaces.GetValueOrDefault(one.Keyspace)?.Keyspace.At["shards"]?.Number > 1,
+            }),
+        ],
+    };
 
     /// <inheritdoc/>
     public void Report(string problem) => _problems.Add(problem);

@@ -12,9 +12,13 @@ internal sealed record KeyspaceListen(string Keyspace, ServerUrl Url)
     /// <summary>True if the keyspace is to be made when there is none of that name. Default: false, an operator makes it.</summary>
     public bool IsMade { get; init; }
 
-    /// <summary>The kind of the keyspace if <see cref="IsMade"/> is set, and otherwise null.</summary>
-    public DoorKind? MadeKind =>
-        IsMade ? DoorTable.Kinds.Find(Url.Scheme) ?? DoorTable.Kinds.All.First(kind => kind.Name == Keyspace) : null;
+    /// <summary>True if the seed creates the keyspace instead, because it declares several shards.</summary>
+    public bool IsLeftToSeed { get; init; }
+
+    /// <summary>The kind of the keyspace if the port creates it, and otherwise null.</summary>
+    public DoorKind? MadeKind => IsMade && !IsLeftToSeed
+        ? DoorTable.Kinds.Find(Url.Scheme) ?? DoorTable.Kinds.All.First(kind => kind.Name == Keyspace)
+        : null;
 
     /// <summary>True if it shares its port with the other listeners that have the same URL.</summary>
     public bool IsShared => Url.Scheme == AwsDoor.Scheme;

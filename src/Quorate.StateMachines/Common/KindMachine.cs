@@ -151,6 +151,9 @@ public abstract class KindMachine
     {
     }
 
+    /// <summary>False while the changes that the last reset has made are on their way to other shards.</summary>
+    protected virtual bool HasFinishedReset(IStoreReader store) => true;
+
     /// <summary>True for the rows whose old values a savepoint keeps.</summary>
     protected virtual bool IsDataRow(ReadOnlySpan<byte> row) => false;
 
@@ -218,5 +221,10 @@ public abstract class KindMachine
         }
 
         Savepoint.Open(store);
+        if (reset.Id != 0 && reply.Written is [(byte)ResetStatus.Done, ..] && !HasFinishedReset(store))
+        {
+            reply.Clear();
+            reply.U8((byte)ResetStatus.Busy);
+        }
     }
 }

@@ -10,7 +10,7 @@ public enum ResetStatus : byte
     /// <summary>The command is applied. What the sender must pass on follows.</summary>
     Done = 0xD0,
 
-    /// <summary>A transaction is prepared in the shard, so nothing has changed.</summary>
+    /// <summary>The shard waits for a transaction or for other shards. Repeat the command.</summary>
     Busy = 0xD1,
 
     /// <summary>Only the cluster's lock was released. Spread that, and repeat the command.</summary>

@@ -22,12 +22,36 @@ public sealed class SeedCoverageTests
         ["Queue"] = "queues",
         ["Binding"] = "bindings",
         ["AccessKey"] = "users",
+        ["BrokerSettings"] = "configs",
+        ["GroupSettings"] = "groups",
+        ["Time"] = "timestamp",
+        ["Offset"] = null, // The server assigns it, as it does the next five.
+        ["Id"] = null,
+        ["Version"] = null,
+        ["Seed"] = null,
+        ["Created"] = null,
+        ["Status"] = null,
+        ["Retirement"] = null, // Only what remains of a deleted table has it.
+        ["Indexes"] = "globalIndexes",
+        ["Expiry"] = "ttlAttribute",
+        ["Counters"] = "tags",
+        ["Throughput"] = "ProvisionedThroughput",
+        ["IsProtected"] = "DeletionProtectionEnabled",
+        ["QuotaBytes"] = "quota",
+        ["HasChangeTopic"] = "changes",
+        ["Machine"] = "kind",
     };
 
     [Fact]
     public void Each_kind_has_its_sections() => Assert.All(
         DoorTable.Kinds.All.SelectMany(static kind => kind.SeedSections),
         static section => Assert.NotNull(Schema["properties"]![section]));
+
+    [Theory]
+    [InlineData("kafka", "records")]
+    [InlineData("sqs", "messages")]
+    [InlineData("amqp", "messages")]
+    public void Each_broker_takes_data(string section, string field) => AssertField(section, field);
 
     [Theory]
     [InlineData("s3", "BucketDocument")]
@@ -43,13 +67,49 @@ public sealed class SeedCoverageTests
         Assert.All(names, static name => AssertField("amqp", name == "Policy" ? "Policies" : name));
     }
 
+    [Fact]
+    public void Each_definition_of_Kafka_has_a_field()
+    {
+        var prefixes = (byte[][])TypeOf("kafka", "StreamReset")
+            .GetMethod("Definitions", BindingFlags.Static | BindingFlags.NonPublic)!.Invoke(null, null)!;
+
+        // The first member that returns a prefix names it.
+        MethodInfo[] members = TypeOf("kafka", "StreamRows").GetMethods(BindingFlags.Static | BindingFlags.Public);
+        Assert.All(prefixes, prefix => AssertField(
+            "kafka", members.OrderBy(static one => !one.IsSpecialName).First(one => RowOf(one).SequenceEqual(prefix))
+                .Name.Replace("get_", "", StringComparison.Ordinal)));
+
+        static byte[] RowOf(MethodInfo member) =>
+            member.IsSpecialName && member.ReturnType == typeof(ReadOnlySpan<byte>)
+                ? member.CreateDelegate<Func<ReadOnlySpan<byte>>>()().ToArray()
+            : member.GetParameters() is [var only] && only.ParameterType == typeof(string)
+                ? member.Invoke(null, [""]) as byte[] ?? []
+            : [];
+    }
+
+    [Theory]
+    [InlineData("dynamodb", "TableDefinition")]
+    [InlineData("kafka", "StreamRecord")]
+    public void Each_stored_property_has_a_field(string kind, string type) =>
+        Assert.All(StoredPropertiesOf(TypeOf(kind, type)), name => AssertField(kind, name));
+
+    [Fact]
+    public void Each_setting_of_a_keyspace_has_a_field() => Assert.All(
+        StoredPropertiesOf(Type.GetType("Quorate.Admin.SeededKeyspace, Quorate.Admin", throwOnError: true)!),
+        static name => AssertField("keyspace", name));
+
+    private static IEnumerable<string> StoredPropertiesOf(Type type) =>
+        type.GetProperties().Where(static one => one.CanWrite).Select(static one => one.Name);
+
     private static Type TypeOf(string kind, string name) =>
-        Assembly.Load($"Quorate.{char.ToUpperInvariant(kind[0])}{kind[1..]}.Machine").GetTypes()
-            .Single(type => type.Name == name);
+        DoorTable.Kinds.All.Single(one => one.Name == kind).GetType().Assembly.GetReferencedAssemblies()
+            .Where(one => $"Quorate.{kind}.Machine".Equals(one.Name, StringComparison.OrdinalIgnoreCase))
+            .SelectMany(static one => Assembly.Load(one).GetTypes()).Single(type => type.Name == name);
 
     private static void AssertField(string kind, string name)
     {
-        if (Fields.GetValueOrDefault(name, name) is not { } field) { return; }
+        string usual = (kind, name) == ("dynamodb", "Key") ? "partitionKey" : name;
+        if (Fields.GetValueOrDefault(name, usual) is not { } field) { return; }
         Assert.True(
             Schema["properties"]![field] is not null || $"{Schema["definitions"]![kind]}"
                 .Contains($"\"{field}\": {{", StringComparison.OrdinalIgnoreCase),

@@ -91,6 +91,9 @@ public sealed partial class TableMachine : KindMachine, ISiteMachine
     }
 
     /// <inheritdoc/>
+    protected override bool HasFinishedReset(IStoreReader store) => TableReset.HasDelivered(_state.Outbox.Head, store);
+
+    /// <inheritdoc/>
     protected override bool IsDataRow(ReadOnlySpan<byte> row) =>
         TableRows.KindOf(row) is RowKind.Item or RowKind.Index or RowKind.Expiry or RowKind.Outcome;
 

@@ -1,4 +1,6 @@
 using Quorate.Core;
+using Quorate.DynamoDb.Machine.Items;
+using Quorate.DynamoDb.Machine.Shards;
 using Quorate.DynamoDb.Machine.Streams;
 using Quorate.DynamoDb.Machine.Tables;
 using Quorate.StateMachines.Common;
@@ -7,10 +9,14 @@ namespace Quorate.DynamoDb.Machine;
 
 /// <summary>
 /// Resets a shard. A table that is still as the seed has defined it stays, so that its stream continues. A
-/// sharded keyspace loses all tables, because rows of their indexes may be on their way between the shards.
+/// sharded keyspace that cannot roll back loses all tables, because rows of their indexes may be on their way between
+/// the shards.
 /// </summary>
 internal static class TableReset
 {
+    // It has the outbox position that the last rollback must deliver.
+    private static byte[] DeliveryRow => Baseline.Temporary([]);
+
     public static byte[][] Definitions() => [All(RowKind.Table), All(RowKind.AccessKey)];
 
     /// <summary>Writes the note of a savepoint, and returns the number of items. Null refuses the savepoint.</summary>
@@ -24,11 +30,12 @@ internal static class TableReset
             EmptyStreams(state, TableQueries.All(state.Store));
         }
 
-        if (state.Head.IsSharded) { return null; }
-        note.Raw(VersionsOf(state));
+        note.Slots(state.Head.Slots);
+        foreach (long owner in OwnersOf(state)) { note.Natural(owner); }
         HashSet<long> tables = [.. TableQueries.All(state.Store).Select(static table => table.Id)];
         long items = 0;
-        using ICursor rows = state.Store.OpenPrefix([TableRows.OfSlot]);
+        using ICursor rows = state.Store.OpenCursor(
+            TableRows.SlotStart(state.Head.Slots.First), TableRows.SlotStart(state.Head.LastSlot + 1));
         for (bool has = rows.SeekFirst(); has; has = rows.Next())
         {
             if (TableRows.KindOf(rows.Key) == RowKind.Item && tables.Contains(TableRows.OwnerOf(rows.Key))) { items++; }
@@ -43,19 +50,11 @@ internal static class TableReset
         Baseline.Restore(store, All(RowKind.AccessKey));
         List<byte[]> seeded = Baseline.All(store, All(RowKind.Table))
             .ConvertAll(static row => ShapeOf(Fields.Whole(row.Value, TableDefinition.Read)));
-
-        // The other shards copy the catalogue from the first. A table precedes its retired streams.
-        foreach (TableDefinition table in state.Head.Slots.First == 0 ? TableQueries.All(store) : [])
-        {
-            byte[] shape = ShapeOf(table);
-            if (state.Head.IsSharded || !seeded.Exists(one => one.SequenceEqual(shape)))
-            {
-                state.Catalogue.Delete(table);
-            }
-        }
-
-        EmptyStreams(state, state.Head.IsSharded ? [] : TableQueries.All(store));
+        bool keepsTables = !state.Head.IsSharded || Savepoint.NoteOf(store) is not null;
+        DeleteTables(state, keptShapes: keepsTables ? seeded : []);
+        EmptyStreams(state, keepsTables ? TableQueries.All(store) : []);
         if (TryRollBack(state)) { return; }
+        if (state.Head.IsSharded && keepsTables) { DeleteTables(state, keptShapes: []); }
         state.Savepoint.Release(store);
         store.DeleteRange(TableRows.SlotStart(state.Head.Slots.First), TableRows.SlotStart(state.Head.LastSlot + 1));
         Baseline.Clear(store, All(RowKind.SlotMark));
@@ -63,22 +62,47 @@ internal static class TableReset
         state.Marks.Open(store);
     }
 
+    /// <summary>True once the indexes in other shards have the changes of the last rollback.</summary>
+    public static bool HasDelivered(OutboxHead outbox, IStoreReader store) =>
+        !store.TryGet(DeliveryRow, out ReadOnlySpan<byte> end) || outbox.HasDelivered(new ByteReader(end).VarInt());
+
+    // The other shards copy the catalogue from the first. A table precedes its retired streams.
+    private static void DeleteTables(TableState state, List<byte[]> keptShapes)
+    {
+        foreach (TableDefinition table in state.Head.Slots.First == 0 ? TableQueries.All(state.Store) : [])
+        {
+            byte[] shape = ShapeOf(table);
+            if (!keptShapes.Exists(one => one.SequenceEqual(shape))) { state.Catalogue.Delete(table); }
+        }
+    }
+
     private static bool TryRollBack(TableState state)
     {
         IStoreWriter store = state.Store;
-        if (Savepoint.NoteOf(store)?.SequenceEqual(VersionsOf(state)) != true
-            || Savepoint.Changes(store) is not { } changes)
-        {
-            return false;
-        }
+        HashSet<long> owners = [0, .. OwnersOf(state)];
+        if (Savepoint.NoteOf(store) is not { } note) { return false; }
+        var from = new ByteReader(note);
+        bool isIntact = from.Slots() == state.Head.Slots;
+        while (isIntact && from.Remaining > 0 && !from.Failed) { isIntact = owners.Contains(from.Natural()); }
+        if (!isIntact || Savepoint.Changes(store) is not { } changes) { return false; }
 
         // The rows of deleted tables are left to compactions.
-        HashSet<long> owners = [0, .. TableQueries.All(store).SelectMany(static table => table.Owners)];
         foreach ((byte[] key, byte[]? old) in changes.Where(one => owners.Contains(TableRows.OwnerOf(one.Key))))
         {
-            Savepoint.Undo(store, key, old);
+            // Between shards, an index follows its items as it follows any write, behind the changes on their way.
+            RowKind? kind = state.Head.IsSharded ? TableRows.KindOf(key) : null;
+            if (kind == RowKind.Item)
+            {
+                state.Indexes.Follow(new(
+                    state.Catalogue.Find(TableRows.OwnerOf(key))!, key, ItemKeys.Find(store, key),
+                    old is null ? null : ItemKeys.Stored(old), ChangeCause.Client));
+            }
+
+            if (kind != RowKind.Index) { Savepoint.Undo(store, key, old); }
         }
 
+        OutboxHead outbox = state.Outbox.Head;
+        if (!outbox.IsIdle) { store.Put(DeliveryRow, Fields.Encode(to => to.VarInt(outbox.End))); }
         Savepoint.ForgetChanges(store);
         state.Invocations.ExpireAll();
         return true;
@@ -102,10 +126,8 @@ internal static class TableReset
         }
     }
 
-    private static byte[] VersionsOf(TableState state) => Fields.Encode(to =>
-    {
-        foreach (TableDefinition table in TableQueries.All(state.Store)) { to.Natural(table.Version); }
-    });
+    private static IEnumerable<long> OwnersOf(TableState state) =>
+        TableQueries.All(state.Store).SelectMany(static table => table.Owners);
 
     private static byte[] All(RowKind kind) => [TableRows.OfShard, (byte)kind];
 
@@ -116,6 +138,7 @@ internal static class TableReset
         Version = 0,
         Seed = 0,
         Created = 0,
+        Status = TableStatus.Active,
         Indexes = [.. table.Indexes.Select(static index => index with { Id = 0 })],
         Stream = table.Stream is { } stream ? stream with { Id = 0, Created = 0 } : null,
         Expiry = table.Expiry is { } expiry ? expiry with { Id = 0 } : null,

@@ -74,6 +74,7 @@ internal sealed class KafkaDoorKind : DoorKind
     public override void ReadSeed(SeedNode sections, KeyspaceSeed seed)
     {
         TopicSeed.Read(sections[Name]!, seed);
+        AclSeed.Read(sections[Name]!, seed);
         new SchemaSeed(seed).Read(sections[Name]!);
     }
 

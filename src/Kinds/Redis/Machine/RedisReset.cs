@@ -14,6 +14,7 @@ internal static class RedisReset
     /// <summary>Writes the note of a savepoint, and returns the number of keys.</summary>
     public static long Describe(Dataset data, ByteWriter note)
     {
+        note.U64(JournalPosition(data));
         note.Bytes(data.Head.Encode());
         note.VarInt(data.Clock);
         note.VarInt(data.Limit?.Used ?? -1);
@@ -54,9 +55,12 @@ internal static class RedisReset
 
     private static bool TryRollBack(Dataset data, IStoreWriter store)
     {
-        // The readers of a change topic must see each key that returns.
-        if (Savepoint.NoteOf(store) is not { } note || data.Journal is not null) { return false; }
+        if (Savepoint.NoteOf(store) is not { } note) { return false; }
         var from = new ByteReader(note);
+        ulong position = from.U64();
+        List<(int, byte[])>? published =
+            data.Journal is { } journal ? journal.KeysChangedAfter(store, position, Savepoint.MaxRows) : [];
+        if (published is null) { return false; }
         (StateHead head, StateHead then) = (data.Head, StateHead.Read(from.Bytes()));
         (long clock, long used) = (from.VarInt(), from.VarInt());
         if (head.Slots != then.Slots || head.SplitAt > 0 || head.IsConverting || then.IsConverting
@@ -80,6 +84,27 @@ internal static class RedisReset
         // Deadlines count from the origin, so moving it gives all keys their whole TTL again.
         if (data.NextDeadline is not null) { head.Origin = data.UnixTime - clock; }
         data.SetTime(data.ShardClock, data.UnixTime);
+        if (data.Journal is not null) { PublishRollback(data, store, published, note); }
         return true;
     }
+
+    // The readers of a change topic have seen these keys change, so they must see them return.
+    private static void PublishRollback(Dataset data, IStoreWriter store, List<(int, byte[])> keys, byte[] note)
+    {
+        foreach ((int database, byte[] key) in keys)
+        {
+            Entry entry = data.Find(database, key);
+            ReadOnlySpan<byte> name =
+                !entry.IsThere ? "del"u8 : entry.Head.Type == KeyType.String ? "set"u8 : "restore"u8;
+            data.Keep(database, name, entry);
+            data.ReleaseKeys();
+        }
+
+        var advanced = new ByteWriter();
+        advanced.U64(JournalPosition(data));
+        advanced.Raw(note.AsSpan(sizeof(ulong)));
+        Savepoint.Write(store, Savepoint.MarkOf(store), advanced.Written);
+    }
+
+    private static ulong JournalPosition(Dataset data) => data.Journal?.PositionOf(data.Index) ?? 0;
 }

@@ -32,6 +32,9 @@ internal sealed record AdminCall(
     /// <summary>Its other fields, or the definitions of an import.</summary>
     public JsonElement Fields { get; init; }
 
+    /// <summary>True if the request is a step of a seed file.</summary>
+    public bool IsOfSeed { get; init; }
+
     /// <summary>The Unix time in milliseconds, to which ages and rates refer.</summary>
     public long Now { get; } = Node.AgreedTime.ToUnixTimeMilliseconds();
 

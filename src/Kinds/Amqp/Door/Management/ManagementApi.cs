@@ -196,7 +196,12 @@ internal sealed class ManagementApi(QueueHttpSession session, HttpRequest head, 
         ReadResult read = await node.ReadAsync(shard, ReadLevel.Linearizable, gone).ConfigureAwait(false);
         using IReadView view = read.View ?? throw ManagementException.Of(read.Outcome);
         await new ThreadChange(session.Keyspace.Scheduler.HasThreads);
-        var call = new AdminCall(node, shard, view, _caller, _response.Json, gone) { Target = target, Fields = fields };
+        var call = new AdminCall(node, shard, view, _caller, _response.Json, gone)
+        {
+            Target = target,
+            Fields = fields,
+            IsOfSeed = session.VouchedUser is not null,
+        };
         await serve(call).ConfigureAwait(false);
         return call;
     }

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using Quorate.Amqp.Machine;
@@ -13,6 +14,9 @@ namespace Quorate.Amqp.Door.Management;
 /// <summary>The management API's calls that publish and get messages.</summary>
 internal static class MessageCalls
 {
+    /// <summary>The list in which a seed publishes all messages of a queue at once.</summary>
+    public const string SeedField = "seed_messages";
+
     private const int MaxCount = 1000;
     private const int MaxBytes = 4 * 1024 * 1024;
     private const int HoldMilliseconds = 30_000; // The messages return if this member fails before it settles them.
@@ -20,8 +24,13 @@ internal static class MessageCalls
     public static async ValueTask PublishAsync(AdminCall call, string exchange)
     {
         var batch = new BatchWriter(call.VirtualHost(), call.Caller);
-        batch.Publish(MessageOf(call, exchange));
-        OpResult result = (await call.RunAsync(batch).ConfigureAwait(false))[0];
+        IEnumerable<AdminCall> messages = call.IsOfSeed
+            && call.Field(SeedField) is { ValueKind: JsonValueKind.Array } list && list.GetArrayLength() > 0
+            ? list.EnumerateArray().Take(MaxCount).Select(one => call with { Fields = one })
+            : [call];
+        foreach (AdminCall message in messages) { batch.Publish(MessageOf(message, exchange)); }
+        OpResult result = (await call.RunAsync(batch).ConfigureAwait(false))
+            .MaxBy(static one => one.Outcome != Outcome.Done);
         bool isRouted = result.Outcome switch
         {
             Outcome.Done => true,

@@ -86,6 +86,7 @@ internal sealed class SqsSeed(QueueSeed seed)
         };
         seed.Add(step, batch => batch.CreateQueue(name, table));
         SeedTags.Add(seed.Keyspace, step, ReadTagsAsync, WriteTagsAsync);
+        MessageSeed.AddForSqs(seed.Keyspace, step);
 
         async Task<IEnumerable<(string, string)>> ReadTagsAsync(SeedLink link)
         {

@@ -77,6 +77,7 @@ internal sealed class TopologySeed(QueueSeed seed)
         seed.Add(step, isQueue
             ? batch => batch.DeclareQueue(name, traits, table)
             : batch => batch.DeclareExchange(name, type, traits, table));
+        MessageSeed.AddForAmqp(seed.Keyspace, step);
     }
 
     private void AddPolicy(SeedNode entry)

@@ -82,7 +82,9 @@ internal sealed class BatchEntry(string id, Parameters input)
             0 => Error(
                 "EmptyBatchRequest", $"There should be at least one {type} in the request.",
                 "The batch request doesn't contain any entries."),
-            > SqsMessageOperations.MaxBatch => Error(
+
+            // A seed sends all messages of a queue at once.
+            > SqsMessageOperations.MaxBatch when isSns || call.Session.VouchedUser is null => Error(
                 "TooManyEntriesInBatchRequest",
                 $"Maximum number of entries per request are 10. You have sent {entries.Count}.",
                 "The batch request contains more entries than permissible."),

@@ -30,16 +30,22 @@ internal static class SendActions
                 $"Batch requests cannot be longer than 1048576 bytes. You have sent {size} bytes.");
         }
 
-        OpResult result = (await call.RunAllAsync(batch => batch.Send(queue, sends.Select(static one => one.Send)))
-            .ConfigureAwait(false))[0];
-        if (SqsCall.ErrorOf(result) is { } error)
+        List<OpResult> results = await call.RunAllAsync(batch =>
+        {
+            // Only a seed has more messages than fit into one operation.
+            for (int first = 0; first == 0 || first < sends.Count; first += SqsMessageOperations.MaxBatch)
+            {
+                batch.Send(queue, sends.Skip(first).Take(SqsMessageOperations.MaxBatch).Select(static one => one.Send));
+            }
+        }).ConfigureAwait(false);
+        if (SqsCall.ErrorOf(results[0]) is { } error)
         {
             throw error.Code == "MissingParameter" && entries is not [{ Id: "" }]
                 ? SqsErrors.Invalid(error.Message)
                 : error;
         }
 
-        foreach (((BatchEntry entry, _), SqsSent sent) in sends.Zip(SqsMessageOperations.Sent(result)))
+        foreach (((BatchEntry entry, _), SqsSent sent) in sends.Zip(results.SelectMany(SqsMessageOperations.Sent)))
         {
             entry.Error = sent.Outcome switch
             {

@@ -36,7 +36,7 @@ internal static class CsvRows
             }
             while (at < text.Length && text[at] == '"');
             string content = cell.ToString(0, cell.Length - 1);
-            line += content.AsSpan().Count('\n');
+            line += content.AsSpan().CountAny('\r', '\n') - content.AsSpan().Count("\r\n");
             return ReadPlain().Length == 0 ? content : throw Error("text follows a closing quote. Double inner quotes");
         }
 

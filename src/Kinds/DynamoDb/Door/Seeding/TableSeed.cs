@@ -14,24 +14,28 @@ namespace Quorate.DynamoDb.Door.Seeding;
 /// <summary>Translates the tables and items of a seed file into requests of the API.</summary>
 internal static class TableSeed
 {
+    private const string Provisioned = "ProvisionedThroughput";
+
     private static readonly (string Field, string Member)[] IndexLists =
         [("globalIndexes", "GlobalSecondaryIndexes"), ("localIndexes", "LocalSecondaryIndexes")];
 
     public static void Read(SeedNode section, KeyspaceSeed seed) => seed.Each(section.List("tables"), entry =>
     {
         JsonObject request = RequestOf(entry);
-        TableDefinition table = Checked(entry, () => CreateTableCall.Read(new(Element(request)), encrypts: false));
+        TableDefinition table = Checked(entry, () => CreateTableCall.Read(new(Element(request)), encrypts: true));
         string json = request.ToJsonString();
         SeedStep step = seed.Add(new(entry, "table", table.Name)
         {
             Settings = json,
+            NeedsEncryption = TableTags.Find(table.Settings, TableFeatures.Encryption) is not null,
             Inspect = async link =>
             {
                 SeedReply reply = await link.PostAsync(Target("DescribeTable"), Body(table)).ConfigureAwait(false);
                 if (reply.Is("ResourceNotFoundException")) { return SeedState.Missing; }
                 Dictionary<string, string?> actual = Describe(reply.Json["Table"]!);
                 return Describe(request).Aggregate(
-                    SeedState.Same, (sum, one) => sum.Compare(one.Key, actual.GetValueOrDefault(one.Key), one.Value));
+                    CompareSettings(entry, reply.Json["Table"]!),
+                    (sum, one) => sum.Compare(one.Key, actual.GetValueOrDefault(one.Key), one.Value));
             },
             Create = link => CallAsync(link, "CreateTable", json),
         });
@@ -51,12 +55,18 @@ internal static class TableSeed
         var request = new JsonObject
         {
             ["TableName"] = table.Name,
-            ["BillingMode"] = "PAY_PER_REQUEST",
+            ["BillingMode"] = table["settings"]?[Provisioned] is null ? Billing.OnDemand : "PROVISIONED",
             ["KeySchema"] = Keys(table),
         };
+        foreach ((string name, SeedNode value) in table.Map("settings")) { request[name] = value.ToJson(); }
         foreach ((string field, string member) in IndexLists.Where(one => table.List(one.Field).Count > 0))
         {
             request[member] = new JsonArray([.. table.List(field).Select(Index)]);
+        }
+
+        foreach (JsonNode? index in request[Provisioned] is null ? [] : request[IndexLists[0].Member]?.AsArray() ?? [])
+        {
+            index![Provisioned] = request[Provisioned]!.DeepClone();
         }
 
         request["AttributeDefinitions"] = new JsonArray([.. types.Select(static one =>
@@ -92,6 +102,18 @@ internal static class TableSeed
                 : throw key.Error($"the attribute {key.Name} has the type {known} in another key");
             return new JsonObject { ["AttributeName"] = key.Name, ["KeyType"] = role };
         }
+    }
+
+    private static SeedState CompareSettings(SeedNode entry, JsonNode table)
+    {
+        table["TableClass"] = table["TableClassSummary"]?["TableClass"]?.ToString() ?? "STANDARD";
+        table[TableFeatures.Encryption] = new JsonObject { ["Enabled"] = table["SSEDescription"] is not null };
+        return Compare(SeedState.Same, entry.Map("settings"), table);
+
+        static SeedState Compare(SeedState state, IEnumerable<(string Name, SeedNode Value)> fields, JsonNode? found) =>
+            fields.Aggregate(state, (sum, one) => one.Value.IsScalar
+                ? sum.Compare(one.Name, $"{found?[one.Name]}", $"{one.Value.ToJson()}")
+                : Compare(sum, one.Value.Fields, found?[one.Name]));
     }
 
     // A request to create a table and the description of a table have these members in common.

@@ -107,9 +107,11 @@ internal static class TopicCalls
             .ConfigureAwait(false);
     }
 
-    private static sbyte OwnerOf(string? topic) => (sbyte)(topic is null ? SettingOwner.Broker : SettingOwner.Topic);
+    private static sbyte OwnerOf(string? name, SettingOwner owner) =>
+        (sbyte)(name is null ? SettingOwner.Broker : owner);
 
-    private static string SubjectOf(string? topic) => topic is null ? "the broker" : $"topic {topic}";
+    private static string SubjectOf(string? name, SettingOwner owner) =>
+        name is null ? "the broker" : owner == SettingOwner.Group ? $"group {name}" : $"topic {name}";
 
     private static Task<Dictionary<StreamPartition, T>> ListOffsetsAsync<T>(
         this KafkaClient client, IReadOnlyCollection<StreamPartition> partitions, long time, short version,
@@ -158,15 +160,16 @@ internal static class TopicCalls
                 select (new StreamPartition(topic.Name, partition.Index), partition.Bytes)).ToDictionary(),
             stop);
 
-    /// <summary>Returns all settings of a topic, ordered by name. Null means the broker.</summary>
+    /// <summary>Returns all settings of a topic or a group, ordered by name. Null means the broker.</summary>
     public static Task<List<StreamSetting>> SettingsAsync(
-        this KafkaClient client, string? topic, CancellationToken stop) => client.AskAsync(
-        new DescribeConfigsRequest { Resources = [new() { Type = OwnerOf(topic), Name = topic ?? "" }] },
+        this KafkaClient client, string? name, CancellationToken stop,
+        SettingOwner owner = SettingOwner.Topic) => client.AskAsync(
+        new DescribeConfigsRequest { Resources = [new() { Type = OwnerOf(name, owner), Name = name ?? "" }] },
         version: 1,
         response =>
         {
             DescribeConfigsResponse.Result result = Only(response.Results);
-            KafkaClient.Demand(result.Error, SubjectOf(topic), result.ErrorMessage);
+            KafkaClient.Demand(result.Error, SubjectOf(name, owner), result.ErrorMessage);
             return result.Configs.Select(static config => new StreamSetting(
                 config.Name, config.Value ?? "", config.Source != (sbyte)SettingSource.Topic)).ToList();
         },
@@ -188,21 +191,23 @@ internal static class TopicCalls
         }
     }
 
-    /// <summary>Changes some settings of a topic, and leaves the others. Null means the broker.</summary>
+    /// <summary>Changes some settings of a topic or a group, and leaves the others. Null means the broker.</summary>
     public static Task ChangeSettingsAsync(
-        this KafkaClient client, string? topic, IEnumerable<StreamSetting> settings, CancellationToken stop)
+        this KafkaClient client, string? name, IEnumerable<StreamSetting> settings, CancellationToken stop,
+        SettingOwner owner = SettingOwner.Topic)
     {
         var configs = new List<IncrementalAlterConfigsRequest.Config>();
-        foreach ((string name, string value, _) in settings) { configs.Add(new() { Name = name, Value = value }); }
+        foreach ((string key, string value, _) in settings) { configs.Add(new() { Name = key, Value = value }); }
         return client.AskAsync(
             new IncrementalAlterConfigsRequest
             {
-                Resources = [new() { Type = OwnerOf(topic), Name = topic ?? "", Configs = configs }],
+                Resources = [new() { Type = OwnerOf(name, owner), Name = name ?? "", Configs = configs }],
             },
             version: 0,
             response =>
             {
-                KafkaClient.Demand(Only(response.Results).Error, SubjectOf(topic), response.Results[0].ErrorMessage);
+                KafkaClient.Demand(
+                    Only(response.Results).Error, SubjectOf(name, owner), response.Results[0].ErrorMessage);
                 return true;
             },
             stop);

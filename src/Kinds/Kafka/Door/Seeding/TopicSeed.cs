@@ -1,93 +1,83 @@
+using System.Collections.Immutable;
 using Quorate.Core;
 using Quorate.Doors.Seeding;
 using Quorate.Kafka.Door.Apis;
 using Quorate.Kafka.Door.Client;
-using Quorate.Kafka.Door.Dashboard;
 using Quorate.Kafka.Door.Messages;
 using Quorate.Kafka.Machine;
+using Quorate.Kafka.Machine.Groups;
 using Quorate.Kafka.Machine.Topics;
 
 namespace Quorate.Kafka.Door.Seeding;
 
-/// <summary>Reads the Kafka topics and broker settings of a seed file.</summary>
+/// <summary>Reads the Kafka topics of a seed file, and the settings of the broker and of consumer groups.</summary>
 internal static class TopicSeed
 {
     public static void Read(SeedNode section, KeyspaceSeed seed)
     {
         SeedStep? broker = section["configs"] is { Fields: [_, ..] } ? seed.Add(Configure(section)) : null;
-        seed.Each(section.List("topics"), entry => seed.Add(Declare(entry, broker)));
+        seed.Each(section.List("groups"), entry => seed.Add(ConfigureGroup(entry, broker)));
+        seed.Each(section.List("topics"), entry =>
+        {
+            // Records get their partitions while the file is read.
+            int? partitions = entry["partitions"]?.Number;
+            if (entry["records"] is not null) { partitions ??= section["configs"]?["num.partitions"]?.Number ?? 1; }
+            SeedStep topic = seed.Add(Declare(entry, partitions, broker));
+            if (entry["records"] is not null) { seed.AddData(topic, RecordSeed.Read(entry, partitions!.Value)); }
+        });
     }
 
     private static SeedStep Configure(SeedNode section)
     {
-        List<(string Name, string Value)> configs = ConfigsOf(section, isBroker: true);
+        var configs = new Configs(section, topic: null, SettingOwner.Broker, BrokerSettings.All);
         return new(section["configs"]!, "settings", "of the broker")
         {
             Settings = section["configs"]!.ToText(),
-            Inspect = async link =>
+            Inspect = link => link.AskAsync(async client =>
             {
-                SeedState state = SeedState.Same;
-                await UseAsync(link, async client =>
+                SeedState state = await configs.CompareAsync(client, SeedState.Same, link.Stop).ConfigureAwait(false);
+                return state with
                 {
-                    state = await CompareAsync(client, topic: null, configs, state, link.Stop).ConfigureAwait(false);
-                    state = state with
-                    {
-                        MayDelete = state.MayDelete
-                            && (await client.TopicsAsync(link.Stop).ConfigureAwait(false)).Count > 0,
-                    };
-                }).ConfigureAwait(false);
-                return state;
-            },
-            Create = link => ChangeAsync(link, topic: null, configs),
-            Update = link => ChangeAsync(link, topic: null, configs),
+                    MayDelete =
+                        state.MayDelete && (await client.TopicsAsync(link.Stop).ConfigureAwait(false)).Count > 0,
+                };
+            }),
+            Create = configs.SetAsync,
+            Update = configs.SetAsync,
         };
     }
 
-    private static List<(string Name, string Value)> ConfigsOf(SeedNode owner, bool isBroker) =>
-    [
-        .. owner.Map("configs").Select(one =>
-            SettingRequests.ObjectionTo(isBroker ? BrokerSettings.All : TopicSettings.All, one.Name, one.Value.Text)
-                is { } reason
-                ? throw one.Value.Error(reason)
-                : (one.Name, one.Value.Text)),
-    ];
-
-    private static Task<bool> ChangeAsync(SeedLink link, string? topic, List<(string Name, string Value)> configs) =>
-        UseAsync(link, client => client.ChangeSettingsAsync(
-            topic, configs.Select(static one => new StreamSetting(one.Name, one.Value, false)), link.Stop));
-
-    private static async Task<SeedState> CompareAsync(
-        KafkaClient client, string? topic, List<(string Name, string Value)> configs, SeedState state,
-        CancellationToken stop)
+    private static SeedStep ConfigureGroup(SeedNode entry, SeedStep? broker)
     {
-        List<StreamSetting> actual = await client.SettingsAsync(topic, stop).ConfigureAwait(false);
-        return configs.Aggregate(state, (sum, one) => sum.Compare(
-            one.Name, actual.Find(setting => setting.Name == one.Name)?.Value, one.Value,
-            mayDelete: one.Name.Split('.').Any(static word => word is "retention" or "cleanup" or "compaction")));
+        string name = entry.Name.Length > 0 ? entry.Name : throw entry.Error("the name is empty");
+        var configs = new Configs(entry, name, SettingOwner.Group, GroupSettings.All);
+        return new(entry, "settings", $"of the group {name}")
+        {
+            After = broker,
+            Settings = entry["configs"]!.ToText(),
+            Inspect = link => link.AskAsync(client => configs.CompareAsync(client, SeedState.Same, link.Stop)),
+            Create = configs.SetAsync,
+            Update = configs.SetAsync,
+        };
     }
 
-    private static SeedStep Declare(SeedNode entry, SeedStep? broker)
+    private static SeedStep Declare(SeedNode entry, int? partitions, SeedStep? broker)
     {
-        (string name, int? partitions) = (entry.Name, entry["partitions"]?.Number);
+        string name = entry.Name;
         if (CreateTopic.Objection(EmptyStore.Instance, name, partitions ?? 1) is not StreamError.None and var error)
         {
             throw entry.Error($"the topic '{name}' is invalid or reserved. {Objection.Of(error).Reason}");
         }
 
-        List<(string Name, string Value)> configs = ConfigsOf(entry, isBroker: false);
+        var configs = new Configs(entry, name, SettingOwner.Topic, TopicSettings.All);
         return new(entry, "topic", name)
         {
             After = broker,
             Settings = $"{partitions} {entry["configs"]?.ToText()}",
-            Inspect = async link =>
-            {
-                SeedState state = SeedState.Missing;
-                await UseAsync(link, async client => state = await InspectAsync(client, link).ConfigureAwait(false))
-                    .ConfigureAwait(false);
-                return state;
-            },
-            Create = link => UseAsync(link, client => client.CreateTopicAsync(name, partitions, configs, link.Stop)),
-            Update = link => ChangeAsync(link, name, configs),
+            Inspect = link => link.AskAsync(client => InspectAsync(client, link)),
+            Create = link =>
+                link.ChangeAsync(client => client.CreateTopicAsync(name, partitions, configs.Values, link.Stop)),
+            Update = configs.SetAsync,
         };
 
         async Task<SeedState> InspectAsync(KafkaClient client, SeedLink link)
@@ -102,22 +92,31 @@ internal static class TopicSeed
             // More partitions would move keys to other partitions.
             SeedState state = SeedState.Same.Compare(
                 "partitions", $"{count}", partitions is null ? null : $"{partitions}", isFixed: true);
-            return await CompareAsync(client, name, configs, state, link.Stop).ConfigureAwait(false);
+            return await configs.CompareAsync(client, state, link.Stop).ConfigureAwait(false);
         }
     }
 
-    private static Task<bool> UseAsync(SeedLink link, Func<KafkaClient, Task> use) => link.UseAsync(async connection =>
+    // The field "configs" of an entry.
+    private sealed class Configs(
+        SeedNode entry, string? topic, SettingOwner owner, ImmutableSortedDictionary<string, Setting> known)
     {
-        try
+        public List<(string Name, string Value)> Values { get; } =
+        [
+            .. entry.Map("configs").Select(one =>
+                SettingRequests.ObjectionTo(known, one.Name, one.Value.Text) is { } reason
+                    ? throw one.Value.Error(reason)
+                    : (one.Name, one.Value.Text)),
+        ];
+
+        public Task SetAsync(SeedLink link) => link.ChangeAsync(client => client.ChangeSettingsAsync(
+            topic, Values.Select(static one => new StreamSetting(one.Name, one.Value, false)), link.Stop, owner));
+
+        public async Task<SeedState> CompareAsync(KafkaClient client, SeedState state, CancellationToken stop)
         {
-            var client = new DoorClient(connection);
-            if (!await client.TryLoginAsync(login: null, link.Stop).ConfigureAwait(false)) { throw SeedLink.Denied(); }
-            await use(client).ConfigureAwait(false);
-            return true;
+            List<StreamSetting> actual = await client.SettingsAsync(topic, stop, owner).ConfigureAwait(false);
+            return Values.Aggregate(state, (sum, one) => sum.Compare(
+                one.Name, actual.Find(setting => setting.Name == one.Name)?.Value, one.Value,
+                mayDelete: one.Name.Split('.').Any(static word => word is "retention" or "cleanup" or "compaction")));
         }
-        catch (StreamException e)
-        {
-            throw KafkaClient.IsRetriable(e.Error) ? new IOException(e.Message, e) : new SeedException(e.Message, e);
-        }
-    });
+    }
 }

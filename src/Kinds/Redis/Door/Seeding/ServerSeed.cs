@@ -10,6 +10,8 @@ internal static class ServerSeed
     public static void Read(SeedNode section, KeyspaceSeed seed)
     {
         if (section["keyspaceEvents"] is { } events) { seed.Add(Events(events)); }
+        if (section["maxmemory"] is { } bytes) { seed.Add(Setting(bytes, "maxmemory", bytes.NumberText)); }
+        if (section["maxmemoryPolicy"] is { } policy) { seed.Add(Setting(policy, "maxmemory-policy", policy.Text)); }
         seed.Each(section.List("functions"), entry => seed.Add(Library(entry, seed.Source)));
     }
 
@@ -17,20 +19,31 @@ internal static class ServerSeed
     {
         const string Name = Settings.KeyspaceEvents;
         if (!value.Text.All("AKEg$lshzxetdnm".Contains)) { throw value.Error($"use the letters of {Name}, as in KEA"); }
-        return new(value, "setting", Name)
+        return Setting(value, Name, value.Text, static letters =>
+            string.Concat(letters.Replace("A", "g$lshzxetd", StringComparison.Ordinal).Distinct().Order()));
+    }
+
+    // Without a function that makes two values comparable, it is a setting of eviction.
+    private static SeedStep Setting(SeedNode at, string name, string value, Func<string, string>? normal = null)
+    {
+        return new(at, "setting", name)
         {
-            Settings = value.Text,
-            Inspect = async link => SeedState.Same.Compare(
-                "it", Normal((await AskAsync(link, 0, "CONFIG", "GET", Name).ConfigureAwait(false))[1]!),
-                Normal(value.Text)),
+            Settings = value,
+            Inspect = InspectAsync,
             Create = SetAsync,
             Update = SetAsync,
         };
 
-        Task SetAsync(SeedLink link) => AskAsync(link, 0, "CONFIG", "SET", Name, value.Text);
+        Task SetAsync(SeedLink link) => AskAsync(link, 0, "CONFIG", "SET", name, value);
 
-        static string Normal(string letters) =>
-            string.Concat(letters.Replace("A", "g$lshzxetd", StringComparison.Ordinal).Distinct().Order());
+        async Task<SeedState> InspectAsync(SeedLink link)
+        {
+            string actual = (await AskAsync(link, 0, "CONFIG", "GET", name).ConfigureAwait(false))[1]!;
+            if (normal is not null) { return SeedState.Same.Compare("it", normal(actual), normal(value)); }
+            bool hasKeys = actual != value && (await AskAsync(link, 0, "INFO", "keyspace").ConfigureAwait(false))[0]!
+                .Contains("keys=", StringComparison.Ordinal);
+            return SeedState.Same.Compare("it", actual, value, mayDelete: hasKeys);
+        }
     }
 
     private static SeedStep Library(SeedNode entry, ISeedSource source)

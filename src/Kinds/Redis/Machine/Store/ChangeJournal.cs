@@ -117,6 +117,30 @@ public sealed class ChangeJournal
         return change.Length;
     }
 
+    /// <summary>Returns the number under which the changes of a log entry are stored.</summary>
+    internal ulong PositionOf(LogIndex entry) => entry.Value + _shift;
+
+    /// <summary>
+    /// Returns the distinct keys that have changed after a position. Returns null if some of those changes are gone,
+    /// if one is about a whole database, or if there are more than a limit.
+    /// </summary>
+    internal List<(int Database, byte[] Key)>? KeysChangedAfter(IStoreReader store, ulong position, int limit)
+    {
+        if (_from > position) { return null; }
+        (List<(int, byte[])> keys, HashSet<(int, string)> seen) = ([], []);
+        using var changes = new Reader(store, position + 1, number: 0);
+        while (changes.MoveNext())
+        {
+            if (changes.Key is not { } key || keys.Count == limit) { return null; }
+            if (seen.Add((changes.Database, Convert.ToBase64String(key.Span))))
+            {
+                keys.Add((changes.Database, key.ToArray()));
+            }
+        }
+
+        return keys;
+    }
+
     /// <summary>Forgets what was made since there were so many: it was undone.</summary>
     internal void Undo(int made) => _made.RemoveRange(made, _made.Count - made);
 
