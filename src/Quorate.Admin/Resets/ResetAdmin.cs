@@ -50,7 +50,7 @@ internal sealed class ResetAdmin(
         await Interlocked.Exchange(ref _last, turn.Task).ConfigureAwait(false);
         try
         {
-            return await ResetAsync(target, rollsBack: true, call.Stop).ConfigureAwait(false) is { } error
+            return await ResetAsync(target, target.Seed?.Filled, call.Stop).ConfigureAwait(false) is { } error
                 ? error
                 : RpcResult.Of(new ClusterResetResponse());
         }
@@ -96,7 +96,7 @@ internal sealed class ResetAdmin(
 
     private static RpcCall AsMember(CancellationToken stop) => new(RequireLeader: false, stop) { IsMember = true };
 
-    private async Task<RpcError?> ResetAsync(ResetTarget target, bool rollsBack, CancellationToken gone)
+    private async Task<RpcError?> ResetAsync(ResetTarget target, IReadOnlySet<string>? rollsBack, CancellationToken gone)
     {
         using CancellationTokenSource limit = _node.Time.CreateTimeout(Limit, gone);
         CancellationToken stop = limit.Token;
@@ -104,9 +104,8 @@ internal sealed class ResetAdmin(
         ILookup<string, string>? clients = _node.Level >= FeatureLevel.Savepoints
             ? await ResetCalls.ClientsAsync(_node, target, stop).ConfigureAwait(false)
             : null;
-        string[] filled = rollsBack && target.Seed is not null
-            ? [.. target.Seed.Filled.Where(name => !_compared.TryGetValue(name, out var known) || known.Matches)]
-            : [];
+        string[] filled =
+            [.. rollsBack?.Where(name => !_compared.TryGetValue(name, out var known) || known.Matches) ?? []];
         var round = new ResetRound(_node, spreader, filled, clients, stop);
         var reset = new ResetCommand(served.Member.Scheduler.NextRandom() | 1, target.SeedId);
         ResetCommand first = reset with { NeedsBaseline = target.StartsLocked };
@@ -131,7 +130,7 @@ internal sealed class ResetAdmin(
         HashSet<string> rolledBack = await SeededAsync(round, gone).ConfigureAwait(false);
         if (rolledBack.Count < round.Touched)
         {
-            return await ResetAsync(target, rollsBack: false, gone).ConfigureAwait(false);
+            return await ResetAsync(target, rolledBack, gone).ConfigureAwait(false);
         }
 
         if (target.Seed is { } seed && await seed.ReapplyAsync(rolledBack, gone).ConfigureAwait(false) is { } problem)

@@ -49,6 +49,7 @@ public sealed class SeededDataTests(SeededDataTests.Seeded seeded) : IClassFixtu
         await PutAsync("new");
         await ResetAndCompareAsync();
         Assert.NotEqual(stream, await StreamAsync());
+        Assert.DoesNotContain("=", Read("changes.redis", partition: 0, 2)); // Redis was not flushed.
 
         Task PutAsync(string id) =>
             TablesAsync("PutItem", $"{{'TableName':'orders','Item':{{'id':{{'S':'{id}'}},'tag':{{'S':'x{id}'}}}}}}");
