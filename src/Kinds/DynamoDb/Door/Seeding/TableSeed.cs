@@ -45,8 +45,8 @@ internal static class TableSeed
         var files = new ItemFiles(table, seed.Source);
         seed.Each(
             [.. files.ItemsOf(entry["items"]), .. files.ItemsOf(entry["typedItems"])],
-            item => AddItem(items, table, item, files.Typed(item)));
-        seed.AddData(step, items.Values);
+            item => AddItem(items, table, files, item));
+        seed.AddData(step, [.. items.Values]);
     });
 
     private static JsonObject RequestOf(SeedNode table)
@@ -188,29 +188,37 @@ internal static class TableSeed
     }
 
     private static void AddItem(
-        OrderedDictionary<Item, SeedStep> items, TableDefinition table, SeedNode at, JsonNode? typed)
+        OrderedDictionary<Item, SeedStep> items, TableDefinition table, ItemFiles files, SeedNode at)
     {
-        if (typed is not JsonObject) { throw at.Error("an item must be a mapping"); }
+        JsonObject typed = files.Typed(at) as JsonObject ?? throw at.Error("an item must be a mapping");
         Item item = Checked(at, () => ValueJson.ReadItem(Element(typed)));
         if (ItemRules.CheckItem(table, item) is { } problem) { throw at.Error(problem); }
-        var key = new JsonObject(table.Key.Names.Select(name => KeyValuePair.Create(name, typed[name]?.DeepClone())));
-        string get = Body(table, $"\"Key\":{key.ToJsonString()}", "\"ConsistentRead\":true");
-        string put = Body(
-            table, $"\"Item\":{typed.ToJsonString()}", "\"ConditionExpression\":\"attribute_not_exists(#k)\"",
-            $"\"ExpressionAttributeNames\":{{\"#k\":\"{JsonEncodedText.Encode(table.Key.Partition.Name)}\"}}");
-        string shown = string.Join(' ', key.Select(static one => $"{one.Value!.AsObject().First().Value}")
+        string shown = string.Join(' ', table.Key.Names.Select(name => $"{typed[name]!.AsObject().First().Value}")
             .Select(static text => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'"));
-        var step = new SeedStep(at, "item", shown)
+        Item identity = item.Only(table.Key.Names);
+        if (items.TryAdd(identity, StepOf(table, files, at, shown))) { return; }
+        throw at.Error($"the item on line {items[identity].At.Line} has the same key");
+    }
+
+    // A member keeps the step for its whole life, so the requests are built only when they are sent.
+    private static SeedStep StepOf(TableDefinition table, ItemFiles files, SeedNode at, string name) =>
+        new(at, "item", name)
         {
             Scope = table.Name,
-            Inspect = async link => (await CallAsync(link, "GetItem", get).ConfigureAwait(false))["Item"] is { } found
-                ? SeedState.OfValue(ValueJson.ReadItem(Element(found)).Equals(item))
-                : SeedState.Missing,
-            Create = link => CallAsync(link, "PutItem", put),
+            Inspect = link => InspectItemAsync(link, table, files.Typed(at)!),
+            Create = link => CallAsync(link, "PutItem", Body(
+                table, $"\"Item\":{files.Typed(at)!.ToJsonString()}",
+                "\"ConditionExpression\":\"attribute_not_exists(#k)\"",
+                $"\"ExpressionAttributeNames\":{{\"#k\":\"{JsonEncodedText.Encode(table.Key.Partition.Name)}\"}}")),
         };
-        Item identity = item.Only(table.Key.Names);
-        if (items.TryAdd(identity, step)) { return; }
-        throw at.Error($"the item on line {items[identity].At.Line} has the same key");
+
+    private static async Task<SeedState> InspectItemAsync(SeedLink link, TableDefinition table, JsonNode typed)
+    {
+        var key = new JsonObject(table.Key.Names.Select(name => KeyValuePair.Create(name, typed[name]?.DeepClone())));
+        string get = Body(table, $"\"Key\":{key.ToJsonString()}", "\"ConsistentRead\":true");
+        return (await CallAsync(link, "GetItem", get).ConfigureAwait(false))["Item"] is { } found
+            ? SeedState.OfValue(ValueJson.ReadItem(Element(found)).Equals(ValueJson.ReadItem(Element(typed))))
+            : SeedState.Missing;
     }
 
     private static T Checked<T>(SeedNode at, Func<T> read)
