@@ -96,7 +96,8 @@ internal sealed class ResetAdmin(
 
     private static RpcCall AsMember(CancellationToken stop) => new(RequireLeader: false, stop) { IsMember = true };
 
-    private async Task<RpcError?> ResetAsync(ResetTarget target, IReadOnlySet<string>? rollsBack, CancellationToken gone)
+    private async Task<RpcError?> ResetAsync(
+        ResetTarget target, IReadOnlySet<string>? rollsBack, CancellationToken gone)
     {
         using CancellationTokenSource limit = _node.Time.CreateTimeout(Limit, gone);
         CancellationToken stop = limit.Token;
