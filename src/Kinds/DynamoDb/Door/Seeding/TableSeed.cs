@@ -14,24 +14,28 @@ namespace Quorate.DynamoDb.Door.Seeding;
 /// <summary>Translates the tables and items of a seed file into requests of the API.</summary>
 internal static class TableSeed
 {
+    private const string Provisioned = "ProvisionedThroughput";
+
     private static readonly (string Field, string Member)[] IndexLists =
         [("globalIndexes", "GlobalSecondaryIndexes"), ("localIndexes", "LocalSecondaryIndexes")];
 
     public static void Read(SeedNode section, KeyspaceSeed seed) => seed.Each(section.List("tables"), entry =>
     {
         JsonObject request = RequestOf(entry);
-        TableDefinition table = Checked(entry, () => CreateTableCall.Read(new(Element(request)), encrypts: false));
+        TableDefinition table = Checked(entry, () => CreateTableCall.Read(new(Element(request)), encrypts: true));
         string json = request.ToJsonString();
         SeedStep step = seed.Add(new(entry, "table", table.Name)
         {
             Settings = json,
+            NeedsEncryption = TableTags.Find(table.Settings, TableFeatures.Encryption) is not null,
             Inspect = async link =>
             {
                 SeedReply reply = await link.PostAsync(Target("DescribeTable"), Body(table)).ConfigureAwait(false);
                 if (reply.Is("ResourceNotFoundException")) { return SeedState.Missing; }
                 Dictionary<string, string?> actual = Describe(reply.Json["Table"]!);
                 return Describe(request).Aggregate(
-                    SeedState.Same, (sum, one) => sum.Compare(one.Key, actual.GetValueOrDefault(one.Key), one.Value));
+                    CompareSettings(entry, reply.Json["Table"]!),
+                    (sum, one) => sum.Compare(one.Key, actual.GetValueOrDefault(one.Key), one.Value));
             },
             Create = link => CallAsync(link, "CreateTable", json),
         });
@@ -41,8 +45,8 @@ internal static class TableSeed
         var files = new ItemFiles(table, seed.Source);
         seed.Each(
             [.. files.ItemsOf(entry["items"]), .. files.ItemsOf(entry["typedItems"])],
-            item => AddItem(items, table, item, files.Typed(item)));
-        seed.AddData(step, items.Values);
+            item => AddItem(items, table, files, item));
+        seed.AddData(step, [.. items.Values]);
     });
 
     private static JsonObject RequestOf(SeedNode table)
@@ -51,12 +55,18 @@ internal static class TableSeed
         var request = new JsonObject
         {
             ["TableName"] = table.Name,
-            ["BillingMode"] = "PAY_PER_REQUEST",
+            ["BillingMode"] = table["settings"]?[Provisioned] is null ? Billing.OnDemand : "PROVISIONED",
             ["KeySchema"] = Keys(table),
         };
+        foreach ((string name, SeedNode value) in table.Map("settings")) { request[name] = value.ToJson(); }
         foreach ((string field, string member) in IndexLists.Where(one => table.List(one.Field).Count > 0))
         {
             request[member] = new JsonArray([.. table.List(field).Select(Index)]);
+        }
+
+        foreach (JsonNode? index in request[Provisioned] is null ? [] : request[IndexLists[0].Member]?.AsArray() ?? [])
+        {
+            index![Provisioned] = request[Provisioned]!.DeepClone();
         }
 
         request["AttributeDefinitions"] = new JsonArray([.. types.Select(static one =>
@@ -92,6 +102,18 @@ internal static class TableSeed
                 : throw key.Error($"the attribute {key.Name} has the type {known} in another key");
             return new JsonObject { ["AttributeName"] = key.Name, ["KeyType"] = role };
         }
+    }
+
+    private static SeedState CompareSettings(SeedNode entry, JsonNode table)
+    {
+        table["TableClass"] = table["TableClassSummary"]?["TableClass"]?.ToString() ?? "STANDARD";
+        table[TableFeatures.Encryption] = new JsonObject { ["Enabled"] = table["SSEDescription"] is not null };
+        return Compare(SeedState.Same, entry.Map("settings"), table);
+
+        static SeedState Compare(SeedState state, IEnumerable<(string Name, SeedNode Value)> fields, JsonNode? found) =>
+            fields.Aggregate(state, (sum, one) => one.Value.IsScalar
+                ? sum.Compare(one.Name, $"{found?[one.Name]}", $"{one.Value.ToJson()}")
+                : Compare(sum, one.Value.Fields, found?[one.Name]));
     }
 
     // A request to create a table and the description of a table have these members in common.
@@ -166,29 +188,37 @@ internal static class TableSeed
     }
 
     private static void AddItem(
-        OrderedDictionary<Item, SeedStep> items, TableDefinition table, SeedNode at, JsonNode? typed)
+        OrderedDictionary<Item, SeedStep> items, TableDefinition table, ItemFiles files, SeedNode at)
     {
-        if (typed is not JsonObject) { throw at.Error("an item must be a mapping"); }
+        JsonObject typed = files.Typed(at) as JsonObject ?? throw at.Error("an item must be a mapping");
         Item item = Checked(at, () => ValueJson.ReadItem(Element(typed)));
         if (ItemRules.CheckItem(table, item) is { } problem) { throw at.Error(problem); }
-        var key = new JsonObject(table.Key.Names.Select(name => KeyValuePair.Create(name, typed[name]?.DeepClone())));
-        string get = Body(table, $"\"Key\":{key.ToJsonString()}", "\"ConsistentRead\":true");
-        string put = Body(
-            table, $"\"Item\":{typed.ToJsonString()}", "\"ConditionExpression\":\"attribute_not_exists(#k)\"",
-            $"\"ExpressionAttributeNames\":{{\"#k\":\"{JsonEncodedText.Encode(table.Key.Partition.Name)}\"}}");
-        string shown = string.Join(' ', key.Select(static one => $"{one.Value!.AsObject().First().Value}")
+        string shown = string.Join(' ', table.Key.Names.Select(name => $"{typed[name]!.AsObject().First().Value}")
             .Select(static text => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'"));
-        var step = new SeedStep(at, "item", shown)
+        Item identity = item.Only(table.Key.Names);
+        if (items.TryAdd(identity, StepOf(table, files, at, shown))) { return; }
+        throw at.Error($"the item on line {items[identity].At.Line} has the same key");
+    }
+
+    // A member keeps the step for its whole life, so the requests are built only when they are sent.
+    private static SeedStep StepOf(TableDefinition table, ItemFiles files, SeedNode at, string name) =>
+        new(at, "item", name)
         {
             Scope = table.Name,
-            Inspect = async link => (await CallAsync(link, "GetItem", get).ConfigureAwait(false))["Item"] is { } found
-                ? SeedState.OfValue(ValueJson.ReadItem(Element(found)).Equals(item))
-                : SeedState.Missing,
-            Create = link => CallAsync(link, "PutItem", put),
+            Inspect = link => InspectItemAsync(link, table, files.Typed(at)!),
+            Create = link => CallAsync(link, "PutItem", Body(
+                table, $"\"Item\":{files.Typed(at)!.ToJsonString()}",
+                "\"ConditionExpression\":\"attribute_not_exists(#k)\"",
+                $"\"ExpressionAttributeNames\":{{\"#k\":\"{JsonEncodedText.Encode(table.Key.Partition.Name)}\"}}")),
         };
-        Item identity = item.Only(table.Key.Names);
-        if (items.TryAdd(identity, step)) { return; }
-        throw at.Error($"the item on line {items[identity].At.Line} has the same key");
+
+    private static async Task<SeedState> InspectItemAsync(SeedLink link, TableDefinition table, JsonNode typed)
+    {
+        var key = new JsonObject(table.Key.Names.Select(name => KeyValuePair.Create(name, typed[name]?.DeepClone())));
+        string get = Body(table, $"\"Key\":{key.ToJsonString()}", "\"ConsistentRead\":true");
+        return (await CallAsync(link, "GetItem", get).ConfigureAwait(false))["Item"] is { } found
+            ? SeedState.OfValue(ValueJson.ReadItem(Element(found)).Equals(ValueJson.ReadItem(Element(typed))))
+            : SeedState.Missing;
     }
 
     private static T Checked<T>(SeedNode at, Func<T> read)
