@@ -30,6 +30,21 @@ public static partial class FeatureLevel
     /// <summary>An object from a multipart upload that names no checksum has CRC64NVME.</summary>
     public const int DefaultChecksums = SixthRelease;
 
+    /// <summary>An object can have an archive class, and is then read only after a restore.</summary>
+    public const int ArchivedObjects = SixthRelease;
+
+    /// <summary>An upload remembers whether its key had an object when it began.</summary>
+    public const int UploadConflicts = SixthRelease;
+
+    /// <summary>A bucket remembers that its encryption was configured.</summary>
+    public const int ConfiguredEncryption = SixthRelease;
+
+    /// <summary>The event of an object carries the X-Ray trace header of its request.</summary>
+    public const int EventTraces = SixthRelease;
+
+    /// <summary>A shard iterator begins with the ARN of its stream, as at Amazon.</summary>
+    public const int AmazonIterators = SixthRelease;
+
     // Resets.
 
     /// <summary>A reset can roll back to a savepoint, and knows which consumers are still connected.</summary>
@@ -50,6 +65,9 @@ public static partial class FeatureLevel
 
     /// <summary>Receipts, FIFO groups, purges and dead letters of SQS follow Amazon's rules more closely.</summary>
     public const int AmazonQueueRules = SixthRelease;
+
+    /// <summary>A topic remembers that an SNS client has created it, and then checks the region of its ARN.</summary>
+    public const int RegionalTopics = SixthRelease;
 
     /// <summary>A Kafka consumer of <c>/v1/messages</c> can choose its session timeout.</summary>
     public const int CustomSessionTimeouts = SixthRelease;

@@ -9,6 +9,9 @@ internal static class ServiceChoice
     /// <summary>The name of S3 Control, whose clients sign as if for S3.</summary>
     public const string Control = "s3control";
 
+    /// <summary>The path in the SigningCertURL of SNS envelopes.</summary>
+    public const string CertificatePath = "/SimpleNotificationService-unsigned.pem";
+
     private const int MaxNameLength = 64;
     private const int AccountLength = 12;
 
@@ -39,7 +42,9 @@ internal static class ServiceChoice
 
         bool isOfSdk = (head.Header("amz-sdk-invocation-id") ?? head.Query("AWSAccessKeyId")) is not null
             || head.Header("authorization").AsSpan().StartsWith("AWS ");
-        return IsForm(head) ? Array.Find(served, static one => one.TakesForms) : isOfSdk ? DefaultOf(served) : null;
+        return IsForm(head) || head.Path == CertificatePath ? Array.Find(served, static one => one.TakesForms)
+            : isOfSdk ? DefaultOf(served)
+            : null;
     }
 
     /// <summary>Returns the service that gets the requests which name none.</summary>

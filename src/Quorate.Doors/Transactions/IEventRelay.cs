@@ -24,7 +24,11 @@ internal interface IEventRelay
 /// <summary>An event on its way to a queue or a topic.</summary>
 /// <param name="Key">Events with the same key go to the same partition.</param>
 /// <param name="Json">The message.</param>
-internal readonly record struct RelayedEvent(string Key, string Json);
+internal readonly record struct RelayedEvent(string Key, string Json)
+{
+    /// <summary>The X-Ray trace header of the request that has caused it, or empty.</summary>
+    public string Trace { get; init; } = "";
+}
 
 /// <summary>What became of a batch of events.</summary>
 /// <param name="Position">Unless there is a problem, the target has all events up to this number.</param>

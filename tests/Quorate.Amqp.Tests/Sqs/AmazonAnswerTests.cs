@@ -15,6 +15,7 @@ public sealed class AmazonAnswerTests : IDisposable
     private const string Entry = "&PublishBatchRequestEntries.member.1.";
     private const string Batch = $"PublishBatch&TopicArn={Topic}{Entry}Message=m{Entry}Id=";
     private const string Field = "MessageAttributes.entry.1.";
+    private const string Json = "Accept: application/json\r\n";
     private const string Signed = "X-Amz-Credential=test/20270115/us-east-1/sqs/aws4_request";
 
     private readonly TestDoor _door = new();
@@ -72,6 +73,11 @@ public sealed class AmazonAnswerTests : IDisposable
     [InlineData(
         $"/?Action={Publish}&X-Amz-Credential=test/20270115/eu-west-1/sns/aws4_request", "", 400,
         "<Message>Invalid parameter: TopicArn</Message></Error>")]
+    [InlineData("/SimpleNotificationService-unsigned.pem", "", 404, "Quorate does not sign SNS messages")]
+    [InlineData(
+        $"/?Action=ListQueues&{Signed}", Json, 200, """{"ListQueuesResponse":{"ListQueuesResult":{"queueUrls":["h""")]
+    [InlineData($"/?Action=PurgeQueue&{Signed}", Json, 400, """{"Error":{"Type":"Sender","Code":"MissingParameter",""")]
+    [InlineData($"/?Action=ListTopics&{Signed}", Json, 200, "<ListTopicsResult>")]
     public void A_presigned_URL_works_outside_browsers(string url, string headers, int status, string expected)
     {
         (int Status, string Body) answer = HttpCall.SendText(_door, $"GET {url}", "", headers);
@@ -182,6 +188,35 @@ public sealed class AmazonAnswerTests : IDisposable
             Assert.Equal(signature, string.Join(' ', keys.Where(static key => key is ['S', 'i', ..])));
             Assert.Equal(hasGroup, parts is [_, "g"]);
         }
+    }
+
+    [Fact]
+    public void A_form_gets_JSON_if_it_asks_for_it()
+    {
+        Call("SendMessage&QueueUrl=q&MessageBody=m&MessageAttribute.1.Name=a"
+            + "&MessageAttribute.1.Value.DataType=String&MessageAttribute.1.Value.StringValue=v");
+        const string Form = "Action=ReceiveMessage&QueueUrl=q&AttributeName.1=SenderId&MessageAttributeName.1=All";
+        JsonNode response = JsonNode.Parse(HttpCall.SendText(_door, "POST /", Form, Json).Body)!;
+        JsonNode message = response["ReceiveMessageResponse"]!["ReceiveMessageResult"]!["messages"]![0]!;
+        Assert.Equal(
+            "m SenderId v",
+            $"{message["Body"]} {message["Attributes"]![0]!["Name"]} "
+            + message["MessageAttributes"]![0]!["Value"]!["StringValue"]);
+    }
+
+    [Theory]
+    [InlineData("t", "eu-west-1", 400)]
+    [InlineData("t", "local", 200)]
+    [InlineData("old", "eu-west-1", 200)]
+    public void A_stored_topic_and_a_client_with_its_own_region_are_exempt_from_the_check_of_regions(
+        string topic, string region, int status)
+    {
+        _door.Queues.Run(static batch => batch.CreateTopic("old", SqsAttributes.Table(("FifoTopic", ""))));
+        Assert.Equal("200", Call("CreateTopic&Name=old"));
+        string url = $"/?Action=Publish&Message=m&TopicArn={Topic[..^1]}{topic}"
+            + $"&X-Amz-Credential=test/20270115/{region}/sns/aws4_request";
+        Assert.Equal(status, HttpCall.SendText(_door, $"GET {url}", "").Status);
+        Assert.DoesNotContain(SnsTopic.Regional, Call($"GetTopicAttributes&TopicArn={Topic}", "key"));
     }
 
     [Fact]

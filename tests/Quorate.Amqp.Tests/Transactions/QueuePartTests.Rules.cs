@@ -178,6 +178,17 @@ public sealed partial class QueuePartTests
         Assert.Equal("Done {'queues':1}", Decide("['publish','','fifo','event']"));
     }
 
+    [Fact]
+    public void A_relayed_event_keeps_its_trace_header_and_gets_an_id()
+    {
+        _request = _request with { IsRelayed = true };
+        Assert.Equal("Done {'queues':1}", Decide("['publish','','out','event',{'trace':'Root=1'}]"));
+        Entry entry = Assert.Single(_queues.Entries("out"));
+        Assert.True(QueueQueries.TryReadMessage(_queues.Store, entry.Message, out Message stored));
+        var message = Door.Sqs.SqsMessage.Of(entry, stored);
+        Assert.Equal(("Root=1", 36), (message.Trace, message.Id.Length));
+    }
+
     private static string Expand(string json) => json.Replace("LONG", new('a', 1024), StringComparison.Ordinal);
 
     private void Create(string queue, params (string, string)[] attributes) =>

@@ -57,6 +57,39 @@ public sealed class ShardedKeyspaceTests
     }
 
     [Fact]
+    public async Task An_index_key_of_several_attributes_survives_a_restore()
+    {
+        const string Wide = $$$"""
+            { {{{Table}}},'BillingMode':'PAY_PER_REQUEST','KeySchema':[{'AttributeName':'p','KeyType':'HASH'}],
+            'AttributeDefinitions':[{'AttributeName':'p','AttributeType':'S'},{'AttributeName':'a','AttributeType':'N'},
+            {'AttributeName':'b','AttributeType':'N'},{'AttributeName':'c','AttributeType':'N'}],
+            'GlobalSecondaryIndexes':[{'IndexName':'bys','Projection':{'ProjectionType':'ALL'},'KeySchema':[
+            {'AttributeName':'a','KeyType':'HASH'},{'AttributeName':'b','KeyType':'HASH'},
+            {'AttributeName':'c','KeyType':'RANGE'},{'AttributeName':'p','KeyType':'RANGE'}]}]}
+            """;
+        const string Query = $$$"""
+            { {{{Index}}},'KeyConditionExpression':'a = :n AND b = :n AND c < :c',
+            'ExpressionAttributeValues':{':n':{'N':'1'},':c':{'N':'3'}} }
+            """;
+        await using var cluster = new KindCluster([_kind], "a") { Shards = 3 };
+        await cluster.CreateAsync();
+        using KindConnection a = cluster.Connect(_kind, "a");
+        await a.AskUntilServedAsync("CreateTable", Wide);
+        await a.DemandAsync("TransactWriteItems", $"{{'TransactItems':[{Each(Put)}]}}");
+        string place = cluster.PathOf("all");
+        await Eventually.HoldsAsync(() => cluster.RunAsync($"backup --keyspace dynamodb --to {place}"));
+        await cluster.RunAsync("keyspace delete dynamodb --yes");
+        await cluster.RunAsync($"restore {place} --keyspace dynamodb");
+
+        await Eventually.HoldsAsync(async () => Assert.Equal(
+            ["p1", "p13", "p7", "p19"],
+            (await a.DemandAsync("Query", Query))["Items"]!.AsArray().Select(static item => $"{item!["p"]!["S"]}")));
+
+        static string Put(int i) => $"{{'Put':{{{Table},'Item':{{'p':{{'S':'p{i}'}},'a':{{'N':'{i % 2}'}},"
+            + $"'b':{{'N':'{i % 3}'}},'c':{{'N':'{i / 15}'}}}}}}}}";
+    }
+
+    [Fact]
     public async Task An_unavailable_shard_stops_no_other_and_catches_up()
     {
         await using var cluster = new KindCluster([_kind], "a", "b", "c") { Shards = 4 };

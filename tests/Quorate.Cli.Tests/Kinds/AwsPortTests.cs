@@ -145,6 +145,9 @@ public sealed class AwsPortTests : IAsyncDisposable
             "keyspace create one --kind s3", "keyspace create two --kind amqp", "keyspace create three --kind amqp");
         await team.SucceedAsync("PUT /box");
         Assert.Equal(404, (await usual.CallAsync("HEAD /box")).Status);
+        Assert.Contains(
+            "does not sign", (await usual.CallAsync("GET /SimpleNotificationService-unsigned.pem")).Text,
+            StringComparison.Ordinal);
         Assert.Equal("WrongEndpoint", (await team.AskAsync(Tables, "{}")).Code);
         Assert.Matches("several keyspaces", $"{(await team.AskAsync(Queues, "{}")).Json}");
     }

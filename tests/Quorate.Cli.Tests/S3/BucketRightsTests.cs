@@ -30,7 +30,7 @@ public sealed class BucketRightsTests
         // PostObject is missing because the sample does not sign its form.
         Assert.Equal(
             [
-                "PutObject", "DeleteObject", "DeleteObjects", "CreateMultipartUpload", "UploadPart",
+                "PutObject", "RestoreObject", "DeleteObject", "DeleteObjects", "CreateMultipartUpload", "UploadPart",
                 "CompleteMultipartUpload", "AbortMultipartUpload", "ListParts", "PutObjectTagging",
                 "DeleteObjectTagging", "PutObjectAcl",
             ],

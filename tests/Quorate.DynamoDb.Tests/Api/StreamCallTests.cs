@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Quorate.Core;
 using Xunit;
 
 namespace Quorate.DynamoDb.Tests.Api;
@@ -31,6 +32,14 @@ public sealed class StreamCallTests : ApiDoor
             JsonNode page = await DoAsync("GetRecords", $"'ShardIterator':'{start["ShardIterator"]}'");
             Assert.Single(page["Records"]!.AsArray());
             Assert.Null(page["NextShardIterator"]);
+            Assert.StartsWith($"{arn}|1|", $"{start["ShardIterator"]}", StringComparison.Ordinal);
+
+            // An iterator from before the upgrade stays valid.
+            Door.Node.Level = FeatureLevel.AmazonIterators - 1;
+            start = await DoAsync("GetShardIterator", $"{shard},'ShardIteratorType':'TRIM_HORIZON'");
+            Assert.EndsWith(arn, $"{start["ShardIterator"]}", StringComparison.Ordinal);
+            Door.Node.Level = FeatureLevel.AmazonIterators;
+            await DoAsync("GetRecords", $"'ShardIterator':'{start["ShardIterator"]}'");
         }
 
         Door.Node.Clock += TimeSpan.MillisecondsPerDay + 1;

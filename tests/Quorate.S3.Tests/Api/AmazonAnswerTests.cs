@@ -11,6 +11,7 @@ namespace Quorate.S3.Tests.Api;
 public sealed class AmazonAnswerTests : IAsyncDisposable
 {
     private const string Copy = "x-amz-copy-source: box/a";
+    private const string Bypass = "x-amz-bypass-governance-retention: false";
     private const string Crc64 = "x-amz-checksum-crc64nvme";
     private const string Checksums = "x-amz-checksum-mode: ENABLED";
     private const string Versioning = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
@@ -68,6 +69,14 @@ public sealed class AmazonAnswerTests : IAsyncDisposable
         ("PUT /box?lifecycle", Lifecycle("<Filter/>"),
             "x-amz-transition-default-minimum-object-size: varies_by_storage_class", "200", "varies_by"),
         ("GET /box?lifecycle", "", null, "200", "varies_by"),
+        ("GET /box/none?tagging", "", null, "NoSuchKey", "<Key>box/none</Key><RequestId>"),
+        ("GET /%2Fbox/a", "", null, "InvalidBucketName", ""),
+        ("DELETE /box/a", "", Bypass, "InvalidArgument", "only applicable to Object Lock enabled buckets"),
+        ("POST /box?delete", "<Delete><Object><Key>a</Key></Object></Delete>", Bypass, "InvalidArgument", ""),
+        ("POST /box?delete", "<Delete><Object><Key>c</Key><VersionId>null</VersionId></Object></Delete>", Bypass,
+            "200", "<Deleted>"),
+        ("PUT /new", "<CreateBucketConfiguration><Tags><Tag><Key>aws:a</Key><Value/></Tag></Tags>"
+            + "</CreateBucketConfiguration>", null, "InvalidTag", "User-defined tag keys"),
     ];
 
     private readonly ApiServer _server = new();
@@ -117,6 +126,72 @@ public sealed class AmazonAnswerTests : IAsyncDisposable
             StringComparison.Ordinal);
         Assert.Contains("new", (await Client.OkAsync($"GET /?bucket-region={region}", "", signed)).All("Name"));
         Assert.Empty((await Client.OkAsync("GET /?bucket-region=sa-east-1")).All("Name"));
+    }
+
+    [Fact]
+    public async Task A_client_of_any_region_learns_that_a_bucket_exists()
+    {
+        const string Signed = "authorization: AWS4-HMAC-SHA256 Credential=a/20260101/eu-west-1/s3/aws4_request";
+        await Client.ExpectAsync("BucketAlreadyOwnedByYou", "PUT /box", "", Signed);
+    }
+
+    [Fact]
+    public async Task A_wrong_signature_shows_a_path_with_two_slashes()
+    {
+        _server.Protect();
+        string time = $"{_server.GetUtcNow():yyyyMMddTHHmmss}Z";
+        RawS3Response refusal = await Client.ExpectAsync(
+            "SignatureDoesNotMatch",
+            $"GET /%2Fbox/a?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=root/{time[..8]}/us-east-1/s3/aws4_request"
+            + $"&X-Amz-Date={time}&X-Amz-Expires=600&X-Amz-SignedHeaders=host&X-Amz-Signature={new string('0', 64)}");
+        Assert.StartsWith("GET\n//box/a", refusal.All("CanonicalRequest")[0], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("2020-01-01T00:00:00Z", "Tue Dec 31 16:00:00 PST 2019")]
+    [InlineData("2020-03-08T09:59:59Z", "Sun Mar 08 01:59:59 PST 2020")]
+    [InlineData("2020-03-08T10:00:00Z", "Sun Mar 08 03:00:00 PDT 2020")]
+    [InlineData("2020-11-01T09:00:00Z", "Sun Nov 01 01:00:00 PST 2020")]
+    public async Task A_past_retention_is_shown_in_Pacific_time(string until, string shown) => Assert.Equal(
+        [shown],
+        (await Client.ExpectAsync(
+            "InvalidArgument", "PUT /box/a", "", "x-amz-object-lock-mode: GOVERNANCE",
+            $"x-amz-object-lock-retain-until-date: {until}")).All("ArgumentValue"));
+
+    [Fact]
+    public async Task A_configured_encryption_lets_an_object_be_copied_onto_itself()
+    {
+        _server.Node.RequiresEncryption = true;
+        await Client.OkAsync("PUT /box/a", "one");
+        await Client.OkAsync(
+            "PUT /box?encryption", "<ServerSideEncryptionConfiguration><Rule/></ServerSideEncryptionConfiguration>");
+        await Client.OkAsync("PUT /box/a", "", Copy);
+        await Client.ExpectAsync("204", "DELETE /box?encryption");
+        await Client.ExpectAsync("InvalidRequest", "PUT /box/a", "", Copy);
+    }
+
+    [Fact]
+    public async Task A_delete_during_an_upload_conflicts_with_a_completion_that_needs_a_free_key()
+    {
+        await Client.OkAsync("PUT /box/a", "one");
+        foreach (string code in (string[])["ConditionalRequestConflict", "200"])
+        {
+            string upload = await Client.BeginUploadAsync("/box/a");
+            string parts = await Client.PutPartsAsync(upload, "two");
+            await Client.OkAsync("DELETE /box/a");
+            await Client.ExpectAsync(code, $"POST {upload}", parts, "if-none-match: *");
+        }
+    }
+
+    [Fact]
+    public async Task The_marker_of_a_listing_of_uploads_may_have_ended_but_not_belong_to_another_key()
+    {
+        string upload = await Client.BeginUploadAsync("/box/a");
+        string page = $"GET /box?uploads&upload-id-marker={upload.Split('=')[^1]}&key-marker=";
+        await Client.ExpectAsync("InvalidArgument", page + "b");
+        await Client.OkAsync(page + "a");
+        await Client.OkAsync($"DELETE {upload}");
+        await Client.OkAsync(page + "a");
     }
 
     [Fact]

@@ -147,7 +147,7 @@ public sealed class ApiClientTests : IAsyncDisposable
 
         await Client.OkAsync("PUT /box/c", "", $"{Class}: GLACIER");
         Assert.Equal(
-            ["REDUCED_REDUNDANCY", "STANDARD_IA", "STANDARD"], (await Client.OkAsync("GET /box")).All("StorageClass"));
+            ["REDUCED_REDUNDANCY", "STANDARD_IA", "GLACIER"], (await Client.OkAsync("GET /box")).All("StorageClass"));
         await Client.BeginUploadAsync("/box/m", $"{Class}: ONEZONE_IA");
         Assert.Equal(["ONEZONE_IA"], (await Client.OkAsync("GET /box?uploads")).All("StorageClass"));
     }

@@ -28,6 +28,7 @@ public class IndexFormatTests
         Assert.Equal(
             Enum.GetValues<CommandCode>()
                 .Except(level < FeatureLevel.BucketSettings ? [CommandCode.CreateBucketWithDocuments] : [])
+                .Except(level < FeatureLevel.ArchivedObjects ? [CommandCode.RestoreObject] : [])
                 .Except(hasEvents ? [] : [CommandCode.RemoveEvents]),
             log.Select(one => (CommandCode)one.Command[0]).Distinct().Order());
         Assert.Equal(
@@ -157,5 +158,9 @@ public class IndexFormatTests
         yield return new DeleteObjects(index.Ref, [new("a1"), new("a2")]);
         Outbox outbox = Outbox.All(index.Store)[0];
         yield return new RemoveEvents(outbox.Key, outbox.First);
+        if (index.Level < FeatureLevel.ArchivedObjects) { yield break; }
+        yield return new PutObject(
+            index.Ref, "cold", IndexHarness.Inline("x"), new([new(ObjectSettings.StorageClassHeader, "GLACIER")]));
+        yield return new RestoreObject(index.Ref, "cold", null, index.Wall + 5);
     }
 }

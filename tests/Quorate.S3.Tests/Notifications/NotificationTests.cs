@@ -55,6 +55,32 @@ public sealed class NotificationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_restore_has_two_events()
+    {
+        await Client.OkAsync(Put, Rules(Rule("q", "ObjectRestore:*")));
+        await Client.OkAsync("PUT /box/k", "x", "x-amz-storage-class: DEEP_ARCHIVE");
+        await Client.OkAsync("POST /box/k?restore", "<RestoreRequest><Days>1</Days></RestoreRequest>");
+        await SendAsync();
+        Assert.Equal(
+            ["ObjectRestore:Post 1 ", "ObjectRestore:Completed 1 DEEP_ARCHIVE"],
+            Records.Select(static one => $"{one["eventName"]} {one["s3"]!["object"]!["size"]} "
+                + one["glacierEventData"]?["restoreEventData"]!["lifecycleRestoreStorageClass"]));
+    }
+
+    [Fact]
+    public async Task After_the_upgrade_an_event_carries_the_trace_header_of_its_request()
+    {
+        await Client.OkAsync(Put, Rules(Rule("q", Created)));
+        _server.Node.Level = FeatureLevel.EventTraces - 1;
+        await Client.OkAsync("PUT /box/1", "x", "x-amzn-trace-id: Root=1");
+        _server.Node.Level = FeatureLevel.EventTraces;
+        await Client.OkAsync("PUT /box/2", "x", "x-amzn-trace-id: Root=2");
+        await Client.OkAsync("PUT /box/3", "x", $"x-amzn-trace-id: {new string('x', 256)}");
+        await SendAsync();
+        Assert.Equal(["", "", "Root=2", ""], _server.Targets.Traces);
+    }
+
+    [Fact]
     public async Task Bad_rules_change_nothing()
     {
         (string Code, string Rules)[] refused =

@@ -118,6 +118,8 @@ internal sealed class FakeNode : INodeClient
     /// <summary>The shard's clock, in milliseconds.</summary>
     public long Clock { get; set; }
 
+    public bool RequiresEncryption { get; set; }
+
     /// <summary>The date at which the shard's clock was 0.</summary>
     public DateTimeOffset Started { get; set; } = DateTimeOffset.UtcNow;
 

@@ -9,6 +9,8 @@ internal sealed class FakeTargets : IEventRelay
 {
     public List<(RelayTarget Target, JsonNode Message)> Received { get; } = [];
 
+    public List<string> Traces { get; } = [];
+
     /// <summary>Says whether a queue takes a batch of this size.</summary>
     public Func<string, int, bool> Accepts { get; set; } = static (name, _) => name != "missing";
 
@@ -21,6 +23,7 @@ internal sealed class FakeTargets : IEventRelay
     {
         if (!Accepts(target.Name, events.Count)) { return Task.FromResult(new RelayResult(0, "It refuses.")); }
         Batches++;
+        Traces.AddRange(events.Select(static one => one.Trace));
         Received.AddRange(events.Select(one => (target, JsonNode.Parse(one.Json)!)));
         return Task.FromResult(new RelayResult(cursor?.Last ?? 0));
     }

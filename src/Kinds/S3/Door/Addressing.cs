@@ -35,8 +35,7 @@ internal static class Addressing
             exchange.IsVirtualHost ? (host[..bucketLength].ToString().ToLowerInvariant(), path[1..])
             : path.IndexOf('/', 1) is > 0 and var slash ? (path[1..slash], path[(slash + 1)..])
             : (path[1..], "");
-        if ((exchange.Bucket.Length == 0 && exchange.Key.Length > 0) || exchange.Bucket.Length > byte.MaxValue
-            || exchange.Bucket.Contains('/'))
+        if (exchange.Bucket.Length > byte.MaxValue || exchange.Bucket.Contains('/'))
         {
             throw new S3Exception(S3Error.InvalidBucketName);
         }

@@ -77,6 +77,8 @@ internal sealed record S3Error(string Code, int Status, string Message, ErrorSub
     public static readonly S3Error InvalidDigest = Of(400, "The Content-MD5 you specified was invalid.");
     public static readonly S3Error InvalidLocationConstraint =
         Of(400, "The specified location-constraint is not valid");
+    public static readonly S3Error InvalidObjectState =
+        Of(403, "The operation is not valid for the object's storage class");
     public static readonly S3Error InvalidPart = Of(
         400,
         "One or more of the specified parts could not be found.  The part may not have been uploaded, or the "

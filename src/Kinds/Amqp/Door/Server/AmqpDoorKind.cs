@@ -43,9 +43,9 @@ internal sealed class AmqpDoorKind : DoorKind
     [
         new("sqs", static (queue, sent) => new(
             "publish", "", queue, sent.Json,
-            new JsonObject { ["mandatory"] = true, ["contentType"] = "application/json" })),
+            Traced(new() { ["mandatory"] = true, ["contentType"] = "application/json" }, sent))),
         new("sns", static (topic, sent) => new(
-            TopicJson.Operation, topic, sent.Json, new JsonObject { ["subject"] = "Amazon S3 Notification" })),
+            TopicJson.Operation, topic, sent.Json, Traced(new() { ["subject"] = "Amazon S3 Notification" }, sent))),
     ];
 
     public override IFrontDoor Open(DoorContext context)
@@ -81,4 +81,11 @@ internal sealed class AmqpDoorKind : DoorKind
     public override (string Name, string Value)[] VariablesOf(string address) => [("AMQP_URL", $"amqp://{address}")];
 
     public override string SecureExample(Uri url) => AwsExample("sqs", "list-queues", url);
+
+    // A member of release 5 may plan the part. It refuses this option, but no event has a trace until it is upgraded.
+    private static JsonObject Traced(JsonObject options, RelayedEvent sent)
+    {
+        if (sent.Trace is { Length: > 0 }) { options["trace"] = sent.Trace; }
+        return options;
+    }
 }

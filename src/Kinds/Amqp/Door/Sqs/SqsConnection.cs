@@ -24,8 +24,9 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
     public async ValueTask ServeAsync(HttpRequest head, HttpBody body)
     {
         string id = SqsIds.TextOf(SqsCall.NewId(session.Keyspace.Scheduler));
-        var output = new SqsOutput(_response, isXml: head.Header("x-amz-target") is null, id)
+        var output = new SqsOutput(_response, isForm: head.Header("x-amz-target") is null, id)
         {
+            AcceptsJson = head.Header("accept") == "application/json",
             IsSns = SqsAuthenticator.IsSignedForSns(head),
         };
         var call = new SqsCall(session, id, output, $"{scheme}://{head.Header("host")}")
@@ -116,6 +117,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
 
     private async ValueTask RunAsync(SqsCall call, HttpBody body)
     {
+        if (call.Head.Path == ServiceChoice.CertificatePath) { throw EnvelopeLinks.NoCertificate(); }
         if (call.Head.Method != "POST" && !IsSignedGet(call.Head))
         {
             throw new AwsException(
@@ -166,6 +168,7 @@ internal sealed class SqsConnection(QueueHttpSession session, string scheme) : I
 
         async ValueTask AnswerAsync()
         {
+            if (call.Output.IsSns) { await call.CheckRegionAsync().ConfigureAwait(false); }
             call.Output.Begin(action.Name);
             await action.Serve(call).ConfigureAwait(false);
             call.Output.End(action.Name);

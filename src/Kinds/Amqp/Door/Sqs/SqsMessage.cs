@@ -10,7 +10,7 @@ namespace Quorate.Amqp.Door.Sqs;
 /// <remarks>
 /// A message from SQS keeps all of this in its notes, so it returns exactly as it was sent. Its attributes are also
 /// headers, for AMQP consumers. A message from AMQP has no notes, and its attributes come from its headers. So do those
-/// of a transaction's message, whose notes end after the deduplication id.
+/// of a transaction's message, whose notes have no id.
 /// </remarks>
 /// <param name="Id">Its id.</param>
 /// <param name="Fields">Its attributes.</param>
@@ -56,7 +56,7 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
             Trace = notes.Text(),
         };
         while (notes.Remaining > 0) { read.Fields.Add(new(notes.Text(), notes.Text(), notes.Bytes().ToArray())); }
-        if (!notes.AtEnd) { read = read with { Id = IdOf(entry, message.Properties), Fields = FieldsOf(headers) }; }
+        if (read.Id == "") { read = read with { Id = IdOf(entry, message.Properties), Fields = FieldsOf(headers) }; }
         if (read.Id is [TopicMessage.SharedId, .. var shared])
         {
             string first = (message.HasDied ? headers["x-first-death-queue"]?.Text : null) ?? queue;
@@ -73,12 +73,14 @@ internal sealed record SqsMessage(string Id, List<MessageField> Fields)
     }
 
     /// <summary>Returns the notes of a transaction's message.</summary>
-    public static byte[] NotesOf(string deduplication)
+    public static byte[] NotesOf(string deduplication, string trace)
     {
-        if (deduplication.Length == 0) { return []; }
+        // Release 5 takes notes with all four texts for those of SendMessage. It gets no trace.
+        string[] texts = trace.Length > 0 ? ["", deduplication, "", trace]
+            : deduplication.Length > 0 ? ["", deduplication]
+            : [];
         var notes = new ByteWriter();
-        notes.Text("");
-        notes.Text(deduplication);
+        foreach (string text in texts) { notes.Text(text); }
         return notes.ToArray();
     }
 

@@ -28,7 +28,7 @@ internal static class PublishJson
     {
         // Nobody can name a group for a relayed event, so it follows the rules of an AMQP publish.
         bool hasTerms = request is { Level: >= FeatureLevel.TransactionPublishOptions, IsRelayed: false };
-        string host = QueueQueries.DefaultHost;
+        (string host, string trace) = (QueueQueries.DefaultHost, "");
         (bool? isMandatory, string? group, string? deduplication, int? delay) = (null, null, null, null);
         MessageProperties properties = default(MessageProperties).With(MessageProperty.DeliveryMode, [Persistent]);
         foreach (JsonProperty option in operation.GetArrayLength() == 5 ? FieldsOf(operation[4], "options") : [])
@@ -45,6 +45,7 @@ internal static class PublishJson
                 case "group": group = Token(option); break;
                 case "deduplicationId": deduplication = Token(option); break;
                 case "delaySeconds": delay = Integer(option, QueueAttributes.MaxDelay); break;
+                case "trace" when request.IsRelayed: trace = option.Value.GetString()!; break;
                 default: properties = With(properties, option); break;
             }
         }
@@ -63,7 +64,7 @@ internal static class PublishJson
             Exchange = exchange,
             RoutingKey = ShortText(operation[2], "routing key"),
             Properties = WithTrace(properties, request.Trace),
-            Notes = SqsMessage.NotesOf(deduplication),
+            Notes = SqsMessage.NotesOf(deduplication, trace),
             Group = group,
             Body = body,
         }.Write(encoded);

@@ -29,6 +29,7 @@ internal static class TopicJson
         string topic = SnsCalls.IsTopicName(given) ? given : SnsCalls.TopicIn(given)
             ?? throw new PartRefusedException($"{PartRequest.Quote(given)} is not the name or the ARN of a topic.");
         (string? subject, string group, string deduplication, List<MessageField> fields) = (null, "", "", []);
+        string trace = "";
         JsonProperty[] options = operation.GetArrayLength() == 4 ? PublishJson.FieldsOf(operation[3], "options") : [];
         foreach (JsonProperty option in options)
         {
@@ -38,6 +39,7 @@ internal static class TopicJson
                 case "group": group = PublishJson.Token(option); break;
                 case "deduplicationId": deduplication = PublishJson.Token(option); break;
                 case "attributes": fields = [.. PublishJson.FieldsOf(option.Value, option.Name).Select(FieldOf)]; break;
+                case "trace" when request.IsRelayed: trace = option.Value.GetString()!; break;
                 default:
                     throw new PartRefusedException(
                         $"The option {PartRequest.Quote(option.Name)} is unknown. The options are: subject, "
@@ -58,6 +60,7 @@ internal static class TopicJson
                 Arn = given == topic ? "" : given,
                 Group = group,
                 Deduplication = deduplication,
+                Trace = trace,
             });
         }
         catch (AwsException e)

@@ -43,7 +43,7 @@ internal static class RecordCalls
         }
 
         CheckPosition(page, segment, after);
-        call.Json.WriteString("ShardIterator", new ShardIterator(arn, id, after).ToString());
+        call.Json.WriteString("ShardIterator", new ShardIterator(arn, id, after).TextAt(call.Keyspace.Node.Level));
     }
 
     /// <summary>Serves GetRecords.</summary>
@@ -73,7 +73,8 @@ internal static class RecordCalls
         call.Json.WriteEndArray();
         if (number < segment.Last || !page.IsClosed(segment))
         {
-            call.Json.WriteString("NextShardIterator", (iterator with { After = number }).ToString());
+            call.Json.WriteString(
+                "NextShardIterator", (iterator with { After = number }).TextAt(call.Keyspace.Node.Level));
         }
     }
 

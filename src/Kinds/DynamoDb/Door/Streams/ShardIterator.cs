@@ -1,3 +1,5 @@
+using Quorate.Core;
+
 namespace Quorate.DynamoDb.Door.Streams;
 
 /// <summary>A position in a stream. It refers to no state of a member, and grants no right.</summary>
@@ -7,12 +9,20 @@ namespace Quorate.DynamoDb.Door.Streams;
 internal sealed record ShardIterator(string Arn, StreamShardId Shard, long? After)
 {
     /// <summary>Returns the iterator that has this text, or throws.</summary>
-    public static ShardIterator Parse(string text) =>
-        text.Split('|', 3) is [var shard, var after, var arn] && StreamShardId.Parse(shard) is { } id
+    public static ShardIterator Parse(string text) => text.Split('|', 5) switch
+    {
+        [var arn, "1", var shard, var after] => Of(arn, shard, after),
+        [var shard, var after, var arn] => Of(arn, shard, after),
+        _ => null,
+    } ?? throw DynamoDbException.Validation("Invalid ShardIterator");
+
+    /// <summary>Returns a text that all members of a cluster with this feature level understand.</summary>
+    public string TextAt(int level) =>
+        level >= FeatureLevel.AmazonIterators ? $"{Arn}|1|{Shard}|{After}" : $"{Shard}|{After}|{Arn}";
+
+    private static ShardIterator? Of(string arn, string shard, string after) =>
+        StreamShardId.Parse(shard) is { } id
         && StreamShardId.ParseNumber(after) is var number && (number is not null || after.Length == 0)
             ? new(arn, id, number)
-            : throw DynamoDbException.Validation("Invalid ShardIterator");
-
-    /// <inheritdoc/>
-    public override string ToString() => $"{Shard}|{After}|{Arn}";
+            : null;
 }

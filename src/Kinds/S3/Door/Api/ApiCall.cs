@@ -16,6 +16,9 @@ namespace Quorate.S3.Door.Api;
 /// <summary>An authorized request, with the steps that its handler needs.</summary>
 internal sealed class ApiCall
 {
+    /// <summary>The header that asks to bypass governance retention.</summary>
+    public const string BypassHeader = "x-amz-bypass-governance-retention";
+
     private const int MaxAttempts = 16;
     private const int TreeBytesPerXmlByte = 6;
 
@@ -62,7 +65,7 @@ internal sealed class ApiCall
     public ImmutableArray<NamedValue> NewTags { get; set; } = [];
 
     /// <summary>True if the request asks to bypass governance retention.</summary>
-    public bool AsksForBypass => IsTrue(Request.Header("x-amz-bypass-governance-retention"));
+    public bool AsksForBypass => IsTrue(Request.Header(BypassHeader));
 
     /// <summary>True if the request asks to bypass governance retention, and the caller may do so.</summary>
     public bool BypassesGovernance => AsksForBypass && Allows(S3Action.BypassGovernanceRetention);
@@ -354,5 +357,11 @@ internal sealed class ApiCall
                 PutObject when Exchange.Method == "POST" => EventType.Post,
                 SetTags when Exchange.Method == "DELETE" => EventType.DeleteTags,
                 _ => null,
-            });
+            })
+        {
+            Trace = Exchange.Keyspace.Node.Level >= FeatureLevel.EventTraces
+                && Request.Header("x-amzn-trace-id") is { } trace && EventOrigin.IsTrace(trace)
+                    ? trace
+                    : "",
+        };
 }

@@ -13,7 +13,7 @@ internal static class Routing
     private static readonly HashSet<string> OfObjects =
     [
         .. S3Operations.All.Where(static row => row.Path == "/bucket/key").Select(static row => row.Subresource),
-        "annotation", "lambdaArn", "renameObject", "restore", "select", "torrent",
+        "annotation", "lambdaArn", "renameObject", "select", "torrent",
     ];
 
     private static readonly HashSet<string> Subresources =

@@ -10,6 +10,8 @@ internal static class S3Api
     /// <exception cref="S3Exception">The request has failed, and the caller sends the error.</exception>
     public static ValueTask ServeAsync(S3Exchange exchange)
     {
+        // As in S3, this follows the signature, whose error shows a client the slash that it has added to the path.
+        if (exchange is { Bucket: "", Key: not "" }) { throw new S3Exception(S3Error.InvalidBucketName); }
         S3Operation operation = ChunkHolders.Matches(exchange) ? ChunkHolders.Operation
             : DataUsage.TryClaim(exchange) ? DataUsage.Operation
             : Routing.Find(exchange.Request, exchange.Bucket, exchange.Key);

@@ -33,7 +33,7 @@ internal sealed record S3Operation(string Name, string Route, S3Action? Action, 
         "GET" or "HEAD" => AuditClass.Read,
         _ => Name is "PutObject" or "PostObject" or "CopyObject" or "DeleteObject" or "CreateMultipartUpload"
             or "UploadPart" or "UploadPartCopy" or "CompleteMultipartUpload" or "AbortMultipartUpload"
-            or "PutObjectTagging" or "DeleteObjectTagging" ? AuditClass.Write : AuditClass.Admin,
+            or "PutObjectTagging" or "DeleteObjectTagging" or "RestoreObject" ? AuditClass.Write : AuditClass.Admin,
     };
 
     /// <summary>True if the header x-amz-copy-source selects it.</summary>

@@ -44,6 +44,7 @@ internal static class S3Operations
         new("GetObjectAttributes", "GET /bucket/key?attributes", S3Action.GetObjectAttributes,
             ObjectReads.AttributesAsync),
         new("CopyObject", "PUT /bucket/key", S3Action.PutObject, Copies.ObjectAsync) { IsCopy = true },
+        new("RestoreObject", "POST /bucket/key?restore", S3Action.RestoreObject, Restores.ServeAsync),
         new("DeleteObject", "DELETE /bucket/key", S3Action.DeleteObject, Deletes.OneAsync) { IsBrief = true },
         new("DeleteObjects", "POST /bucket?delete", S3Action.DeleteObject, Deletes.ManyAsync) { ChecksLater = true },
 

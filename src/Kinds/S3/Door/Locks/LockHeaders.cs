@@ -1,3 +1,4 @@
+using System.Globalization;
 using Quorate.S3.Door.Api;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Api.Xml;
@@ -67,7 +68,7 @@ internal static class LockHeaders
         return date > now.ToUnixTimeMilliseconds()
             ? new(parsed, date, LegalHold.None)
             : throw ApiErrors.InvalidArgument("The retain until date must be in the future!")
-                .WithArgument(error == S3Error.MalformedXML ? "RetainUntilDate" : UntilHeader, until);
+                .WithArgument(error == S3Error.MalformedXML ? "RetainUntilDate" : UntilHeader, InPacificTime(date));
     }
 
     public static RetentionMode ParseMode(string? text, S3Error error) => text switch
@@ -89,4 +90,20 @@ internal static class LockHeaders
     public static string NameOf(RetentionMode mode) => mode == RetentionMode.Governance ? "GOVERNANCE" : "COMPLIANCE";
 
     public static string NameOf(LegalHold hold) => hold == LegalHold.On ? "ON" : "OFF";
+
+    // Amazon's errors show a date in this zone. Summer time lasts from the second Sunday of March to the first Sunday
+    // of November.
+    private static string InPacificTime(long unixMilliseconds)
+    {
+        DateTime time = DateTime.UnixEpoch.AddMilliseconds(Math.Max(0, unixMilliseconds)).AddHours(-8);
+        bool isSummer = time >= SundayFrom(3, 8).AddHours(2) && time < SundayFrom(11, 1).AddHours(1);
+        return time.AddHours(isSummer ? 1 : 0)
+            .ToString($"ddd MMM dd HH:mm:ss '{(isSummer ? "PDT" : "PST")}' yyyy", CultureInfo.InvariantCulture);
+
+        DateTime SundayFrom(int month, int day)
+        {
+            var first = new DateTime(time.Year, month, day, 0, 0, 0, DateTimeKind.Unspecified);
+            return first.AddDays((7 - (int)first.DayOfWeek) % 7);
+        }
+    }
 }

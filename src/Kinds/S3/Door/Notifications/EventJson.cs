@@ -35,7 +35,7 @@ internal static class EventJson
         string request = $"{one.Origin.Request:X16}";
         var record = new JsonObject
         {
-            ["eventVersion"] = one.Type < EventType.PutTags ? "2.1" : "2.3",
+            ["eventVersion"] = one.Type is < EventType.PutTags or >= EventType.BeginRestore ? "2.1" : "2.3",
             ["eventSource"] = "aws:s3",
             ["awsRegion"] = region,
             ["eventTime"] = IsoTime.Format(one.Time.Wall),
@@ -56,8 +56,22 @@ internal static class EventJson
                 ["object"] = ObjectOf(one),
             },
         };
-        return new(
-            $"{one.Bucket}/{one.Key}", new JsonObject { ["Records"] = new JsonArray(record) }.ToJsonString(Options));
+        if (one.Type == EventType.CompleteRestore)
+        {
+            record["userIdentity"]!["principalId"] = $"AmazonCustomer:{Owners.IdOf(one.Owner)}";
+            record["requestParameters"]!["sourceIPAddress"] = "s3.amazonaws.com";
+            record["glacierEventData"] = new JsonObject
+            {
+                ["restoreEventData"] = new JsonObject
+                {
+                    ["lifecycleRestorationExpiryTime"] = IsoTime.Format(one.Restore.Until),
+                    ["lifecycleRestoreStorageClass"] = one.Restore.StorageClass,
+                },
+            };
+        }
+
+        string json = new JsonObject { ["Records"] = new JsonArray(record) }.ToJsonString(Options);
+        return new($"{one.Bucket}/{one.Key}", json) { Trace = one.Origin.Trace };
     }
 
     private static JsonObject ObjectOf(BucketEvent one)
@@ -65,9 +79,10 @@ internal static class EventJson
         string key = PercentEncoding.Encode(one.Key, keepsSlash: true).Replace("%20", "+", StringComparison.Ordinal);
         var json = new JsonObject { ["key"] = key };
         bool isCreated = one.Type <= EventType.CompleteUpload;
-        if (isCreated) { json["size"] = one.Size; }
+        bool hasContent = isCreated || one.Type >= EventType.BeginRestore;
+        if (hasContent) { json["size"] = one.Size; }
         bool isOfTags = one.Type is EventType.PutTags or EventType.DeleteTags;
-        if (isCreated || isOfTags) { json["eTag"] = one.ETag; }
+        if (hasContent || isOfTags) { json["eTag"] = one.ETag; }
         if (one.Type == EventType.DeleteMarker) { json["eTag"] = EmptyETag; }
         if (one.Version is { } version && !(isCreated && version.IsNull)) { json["versionId"] = version.ToString(); }
         if (!isOfTags) { json["sequencer"] = $"{one.Number:X16}"; }

@@ -68,7 +68,7 @@ internal sealed class BucketSettingSeed(KeyspaceSeed seed, SeedNode entry)
             xml.Open("Tag").Add("Key", key).Add("Value", value.Text).Close();
         }
 
-        return Text(TagSets.ToXml(TagSets.FromList(Parse(Text(xml)), TagSets.MaxOfBucket)));
+        return Text(TagSets.ToXml(TagSets.OfNewBucket(Parse(Text(xml)))));
     }
 
     private static string OwnershipOf(SeedNode value) =>

@@ -34,7 +34,7 @@ internal sealed class IndexDumpContent : DumpContent
         && Chunks.ChunksOf(key, value).All(static chunk => chunk.Length is > 0 and <= ExternalChunk.MaxLength);
 
     /// <inheritdoc/>
-    public override int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => IndexDump.LevelOf(key);
+    public override int LevelOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => IndexDump.LevelOf(key, value);
 
     /// <inheritdoc/>
     public override LostRow? DescribeLoss(IStoreReader store, byte[] row) => LostRows.Describe(store, row);

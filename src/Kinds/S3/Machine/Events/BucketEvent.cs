@@ -10,18 +10,37 @@ namespace Quorate.S3.Machine.Events;
 /// <param name="Type">The event's type, if the command alone does not show it.</param>
 public sealed record EventOrigin(ulong Request, string User, string Address, EventType? Type = null)
 {
+    private const int HasType = 1;
+    private const int HasTrace = 2;
+
+    /// <summary>The request's X-Ray header, or empty. It needs <see cref="FeatureLevel.EventTraces"/>.</summary>
+    public string Trace { get; init; } = "";
+
     internal static EventOrigin None { get; } = new(0, "", "");
 
-    internal static EventOrigin Read(ref ByteReader from) =>
-        new(from.U64(), from.Utf8(), from.Name(), from.Bool() ? BucketEvent.ReadType(ref from) : null);
+    /// <summary>True if a header is fit for <see cref="Trace"/>.</summary>
+    public static bool IsTrace(string header) =>
+        header.Length <= IndexLimits.NameBytes && !header.AsSpan().ContainsAnyExceptInRange(' ', '~');
+
+    internal static EventOrigin Read(ref ByteReader from)
+    {
+        var origin = new EventOrigin(from.U64(), from.Utf8(), from.Name());
+        int flags = from.ReadCount(HasType | HasTrace);
+        return origin with
+        {
+            Type = (flags & HasType) == 0 ? null : (EventType)from.ReadCount((int)EventType.ExpireMarker),
+            Trace = (flags & HasTrace) == 0 ? "" : from.Name(),
+        };
+    }
 
     internal void Write(ByteWriter to)
     {
         to.U64(Request);
         to.Text(User);
         to.Text(Address);
-        to.Bool(Type is not null);
+        to.Number((Type is null ? 0 : HasType) | (Trace.Length == 0 ? 0 : HasTrace));
         if (Type is { } type) { to.Number((int)type); }
+        if (Trace.Length > 0) { to.Text(Trace); }
     }
 }
 
@@ -41,11 +60,17 @@ public sealed record BucketEvent(
     ulong Number, Moment Time, EventType Type, EventOrigin Origin, string Rule, string Bucket, string Owner, string Key,
     VersionId? Version, long Size, string ETag)
 {
-    internal static EventType ReadType(ref ByteReader from) => (EventType)from.ReadCount((int)EventType.ExpireMarker);
+    /// <summary>For <see cref="EventType.CompleteRestore"/>, the object's class and the end of the restore.</summary>
+    public (string StorageClass, long Until) Restore { get; init; }
 
-    internal static BucketEvent Read(ref ByteReader from) => new(
-        from.VarUInt(), Moment.Read(ref from), ReadType(ref from), EventOrigin.Read(ref from), from.Name(),
-        from.Name(), from.Utf8(), from.Key(), from.Version(), from.Number(), from.Name());
+    internal static BucketEvent Read(ref ByteReader from)
+    {
+        var read = new BucketEvent(
+            from.VarUInt(), Moment.Read(ref from), (EventType)from.ReadCount((int)EventType.CompleteRestore),
+            EventOrigin.Read(ref from), from.Name(), from.Name(), from.Utf8(), from.Key(), from.Version(),
+            from.Number(), from.Name());
+        return read.Type == EventType.CompleteRestore ? read with { Restore = (from.Name(), from.Time()) } : read;
+    }
 
     internal void Write(ByteWriter to)
     {
@@ -60,5 +85,8 @@ public sealed record BucketEvent(
         to.Version(Version);
         to.Number(Size);
         to.Text(ETag);
+        if (Type != EventType.CompleteRestore) { return; }
+        to.Text(Restore.StorageClass);
+        to.Number(Restore.Until);
     }
 }

@@ -39,7 +39,12 @@ internal sealed class EventBook(IndexState state)
         if (RuleOf(bucket, type, version.Key) is not { } rule) { return version; }
         var recorded = new BucketEvent(
             state.NextSequence(), state.Now, Origin.Type ?? type, Origin, rule.Id, bucket.Name, bucket.Owner,
-            version.Key, bucket.Versioning == Versioning.Off ? null : version.Version, version.Size, version.ETag);
+            version.Key, bucket.Versioning == Versioning.Off ? null : version.Version, version.Size, version.ETag)
+        {
+            Restore = type == EventType.CompleteRestore
+                ? (version.Headers[0].Value, ArchivedObjects.RestoredUntil(version))
+                : default,
+        };
         var key = new OutboxKey(_history ??= BeginHistory(), rule.Target);
         Outbox outbox = Outbox.Find(state.Store, key) ?? new(key, recorded.Number, 0, recorded.Number, state.Now.Wall);
         (outbox with { Count = outbox.Count + 1 }).Save(state);

@@ -34,12 +34,18 @@ public enum EventType
 
     /// <summary>A lifecycle rule has added a delete marker.</summary>
     ExpireMarker = 9,
+
+    /// <summary>A client has asked to restore it from an archive class.</summary>
+    BeginRestore = 11,
+
+    /// <summary>Its restore has finished.</summary>
+    CompleteRestore = 12,
 }
 
 /// <summary>The names that S3 has for events.</summary>
 public static class EventNames
 {
-    // The first ones are in the order of EventType. The others never occur, because their features are absent.
+    // An EventType is a position in this list. The others never occur, because their features are absent.
     private static readonly ImmutableArray<string> All =
     [
         "ObjectCreated:Put", "ObjectCreated:Post", "ObjectCreated:Copy", "ObjectCreated:CompleteMultipartUpload",

@@ -45,6 +45,9 @@ public enum BucketDocument
 
     /// <summary>The LocationConstraint, if any. It needs <see cref="FeatureLevel.BucketRegions"/>.</summary>
     Location = 8,
+
+    /// <summary>The algorithm of PutBucketEncryption, from <see cref="FeatureLevel.ConfiguredEncryption"/>.</summary>
+    Encryption = 9,
 }
 
 /// <summary>A document of a bucket.</summary>

@@ -144,8 +144,12 @@ public sealed record SetDocument(BucketRef Bucket, BucketDocument Document, Read
         new(BucketRef.Read(ref from), (BucketDocument)from.U8(),
             from.Raw(from.ReadCount(IndexLimits.ValueBytes)).ToArray());
 
-    internal static bool IsKnown(IndexState state, BucketDocument document) =>
-        document == BucketDocument.Location ? state.Level >= FeatureLevel.BucketRegions : Enum.IsDefined(document);
+    internal static bool IsKnown(IndexState state, BucketDocument document) => document switch
+    {
+        BucketDocument.Location => state.Level >= FeatureLevel.BucketRegions,
+        BucketDocument.Encryption => state.Level >= FeatureLevel.ConfiguredEncryption,
+        _ => Enum.IsDefined(document),
+    };
 
     internal static bool IsWellFormed(BucketDocument document, ReadOnlyMemory<byte> bytes) =>
         document != BucketDocument.Notifications || NotificationRules.Decode(bytes) is not null;

@@ -19,6 +19,7 @@ internal enum CommandCode : byte
     SetRetention = 0x24,
     SetLegalHold = 0x25,
     ExpireVersions = 0x26,
+    RestoreObject = 0x27,
     CreateUpload = 0x30,
     PutPart = 0x31,
     CompleteUpload = 0x32,
@@ -52,6 +53,7 @@ internal static class CommandTable
         CommandCode.SetTags => SetTags.Read(ref from),
         CommandCode.SetRetention => SetRetention.Read(ref from),
         CommandCode.SetLegalHold => SetLegalHold.Read(ref from),
+        CommandCode.RestoreObject => RestoreObject.Read(ref from),
         CommandCode.ExpireVersions => ExpireVersions.Read(ref from),
         CommandCode.CreateUpload => CreateUpload.Read(ref from),
         CommandCode.PutPart => PutPart.Read(ref from, buffer),
@@ -78,7 +80,8 @@ internal static class CommandTable
 
         // An operator may need these before anything can be deleted.
         CommandCode.SetDocument or CommandCode.SetVersioning or CommandCode.SetRetention or CommandCode.SetLegalHold
-            or CommandCode.PutAccessKey or CommandCode.DeleteAccessKey => CommandUrgency.FreesSpace,
+            or CommandCode.PutAccessKey or CommandCode.DeleteAccessKey
+            or CommandCode.RestoreObject => CommandUrgency.FreesSpace,
         _ => CommandUrgency.Ordinary,
     };
 

@@ -32,11 +32,18 @@ public static class IndexDump
     };
 
     /// <summary>Returns the feature level that a well-formed row needs.</summary>
-    internal static int LevelOf(ReadOnlySpan<byte> row) => IndexRows.KindOf(row) switch
+    internal static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) => IndexRows.KindOf(row) switch
     {
+        RowKind.Current or RowKind.Version when ArchivedObjects.IsArchived(ObjectVersion.Read("", value, true).Headers)
+            => FeatureLevel.ArchivedObjects,
+        RowKind.Upload when Upload.Read("", value) is var upload
+            && (upload.HadObject || ArchivedObjects.IsArchived(upload.Settings.Headers)) => FeatureLevel.SixthRelease,
+        RowKind.Event when Fields.Whole(value, BucketEvent.Read) is { Type: > EventType.ExpireMarker }
+            or { Origin.Trace: not "" } => FeatureLevel.SixthRelease,
         RowKind.History or RowKind.Outbox or RowKind.Event => FeatureLevel.BucketNotifications,
         RowKind.Document when row[^1] == (byte)BucketDocument.Notifications => FeatureLevel.BucketNotifications,
         RowKind.Document when row[^1] == (byte)BucketDocument.Location => FeatureLevel.BucketRegions,
+        RowKind.Document when row[^1] == (byte)BucketDocument.Encryption => FeatureLevel.ConfiguredEncryption,
         _ => FeatureLevel.First,
     };
 

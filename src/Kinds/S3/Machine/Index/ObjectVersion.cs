@@ -124,8 +124,11 @@ public readonly record struct ObjectSettings(
     /// <summary>The header that names the target of a website's redirect.</summary>
     public const string RedirectHeader = "x-amz-website-redirect-location";
 
+    /// <summary>Stores the end of a restore, as the last header. No request can set it.</summary>
+    public const string RestoreHeader = "restored until";
+
     /// <summary>The headers that a copy never inherits. No object has them below their feature level.</summary>
-    public static ImmutableArray<string> OwnHeaders { get; } = [StorageClassHeader, RedirectHeader];
+    public static ImmutableArray<string> OwnHeaders { get; } = [StorageClassHeader, RedirectHeader, RestoreHeader];
 
     /// <summary>Returns the headers of a copy that has these settings and keeps the metadata of its source.</summary>
     public ImmutableArray<NamedValue> HeadersOfCopy(ObjectVersion source) =>

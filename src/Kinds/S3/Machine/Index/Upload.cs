@@ -15,12 +15,18 @@ public sealed record Upload(
     string Key, UploadId Id, Moment Created, string Owner, ChecksumAlgorithm Algorithm, bool IsFullObject,
     ObjectSettings Settings)
 {
+    /// <summary>True if the key had an object then. It needs <see cref="FeatureLevel.UploadConflicts"/>.</summary>
+    public bool HadObject { get; init; }
+
     internal static Upload Read(string key, ReadOnlySpan<byte> value)
     {
         var from = new ByteReader(value);
         var upload = new Upload(
             key, new(from.VarUInt()), Moment.Read(ref from), from.Utf8(), ObjectChecksum.ReadAlgorithm(ref from),
-            from.Bool(), ObjectSettings.Read(ref from));
+            from.Bool(), ObjectSettings.Read(ref from))
+        {
+            HadObject = from.Remaining > 0 && from.Bool(),
+        };
         from.End();
         return upload;
     }
@@ -33,6 +39,7 @@ public sealed record Upload(
         to.Number((int)Algorithm);
         to.Bool(IsFullObject);
         Settings.Write(to);
+        if (HadObject) { to.Bool(true); }
     }
 }
 

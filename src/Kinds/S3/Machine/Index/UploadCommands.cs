@@ -34,7 +34,11 @@ public sealed record CreateUpload(
     {
         if (!Settings.Suits(bucket)) { return new(IndexStatus.NoObjectLock); }
         bool isFull = IsFullObject || Algorithm == ChecksumAlgorithm.Crc64Nvme;
-        var upload = new Upload(Key, new(state.NextVisibleSequence()), state.Now, Owner, Algorithm, isFull, Settings);
+        var upload = new Upload(Key, new(state.NextVisibleSequence()), state.Now, Owner, Algorithm, isFull, Settings)
+        {
+            HadObject = state.Level >= FeatureLevel.UploadConflicts
+                && ObjectQueries.Current(state.Store, bucket, Key) is not null,
+        };
         state.Put(IndexRows.Upload(bucket, Key, upload.Id), upload, static (value, to) => value.Write(to));
         state.Count(bucket, uploads: 1);
         return new(IndexStatus.Ok) { Upload = upload.Id, Time = state.Now };

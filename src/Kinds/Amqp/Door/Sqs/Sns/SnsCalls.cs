@@ -5,6 +5,7 @@ using Quorate.Core;
 using Quorate.Doors.AccessKeys;
 using Quorate.Doors.Aws;
 using Quorate.Node.Logging;
+using Quorate.Replication;
 
 namespace Quorate.Amqp.Door.Sqs;
 
@@ -13,6 +14,8 @@ internal static class SnsCalls
 {
     private const int PageSize = 100;
     private const int MaxArnLength = 512;
+
+    private static readonly string[] ArnParameters = ["TopicArn", "TargetArn", "ResourceArn"];
 
     /// <summary>Returns the items of a list.</summary>
     public static List<Parameters> Members(this Parameters input, string name) =>
@@ -43,14 +46,32 @@ internal static class SnsCalls
             : null;
 
     /// <summary>Notes the topic that a parameter names, and returns its name.</summary>
-    /// <remarks>As at Amazon, a client reaches only the ARNs of the region for which it signs.</remarks>
-    public static string TopicName(this SqsCall call, string parameter = "TopicArn")
+    public static string TopicName(this SqsCall call, string parameter = "TopicArn") =>
+        call.AboutTopic(TopicIn(call.Arn(parameter)) ?? throw SnsErrors.Invalid(parameter));
+
+    /// <summary>Refuses a topic's ARN of another region than the client's, as Amazon does.</summary>
+    /// <remarks>
+    /// A topic from a seed or from an earlier release is exempt. Its clients did not choose the region of its ARN, or
+    /// were free to use any.
+    /// </remarks>
+    public static async ValueTask CheckRegionAsync(this SqsCall call)
     {
-        string arn = call.Arn(parameter);
-        string name = TopicIn(arn) ?? throw SnsErrors.Invalid(parameter);
-        return arn.Split(':')[3] == call.Region || SignatureV4.CredentialOf(call.Head) is null
-            ? call.AboutTopic(name)
-            : throw SnsErrors.Invalid(parameter);
+        foreach (string parameter in ArnParameters)
+        {
+            if (call.Input.Text(parameter) is not { } arn || TopicIn(arn) is not { } name) { continue; }
+            (string given, string signed) = (arn.Split(':')[3], call.Region);
+            if (given == signed || !AmazonRegions.Contains(signed) || SignatureV4.CredentialOf(call.Head) is null)
+            {
+                continue;
+            }
+
+            using IReadView view = await call.ViewAsync(ReadLevel.Linearizable).ConfigureAwait(false);
+            if (call.Rights(view).MaySee(SqsCall.Host, name) && SnsTopic.Find(view, name)?[SnsTopic.Regional] != "")
+            {
+                call.AboutTopic(name);
+                throw SnsErrors.Invalid(parameter);
+            }
+        }
     }
 
     /// <summary>Returns a parameter that must have the elements of an ARN.</summary>

@@ -29,6 +29,11 @@ internal static class TopicActions
         string arn = call.TopicArn(call.AboutTopic(name));
         FieldTable attributes = SnsAttributes.OfTopic(name, [("FifoTopic", "false"), .. call.GivenAttributes()])
             .With(SnsTopic.Arn, FieldValue.Of(arn));
+        if (call.Session.Keyspace.Node.Level >= FeatureLevel.RegionalTopics)
+        {
+            attributes = attributes.With(SnsTopic.Regional, FieldValue.Of("true"));
+        }
+
         await call.DefineAsync(batch => batch.CreateTopic(name, attributes, TagsOf(call))).ConfigureAwait(false);
         call.Output.Text("TopicArn", arn);
     }

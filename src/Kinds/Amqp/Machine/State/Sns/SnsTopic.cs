@@ -11,6 +11,11 @@ public sealed class SnsTopic(ExchangeDefinition exchange)
     /// <summary>The attribute with the ARN that its creator got. Messages from transactions carry it.</summary>
     public const string Arn = "TopicArn";
 
+    /// <summary>
+    /// The attribute of a topic that an SNS client has created, from <see cref="FeatureLevel.RegionalTopics"/>.
+    /// </summary>
+    public const string Regional = "Regional";
+
     /// <summary>The longest name.</summary>
     public const int MaxNameLength = 256;
 
@@ -22,7 +27,9 @@ public sealed class SnsTopic(ExchangeDefinition exchange)
 
     /// <summary>The attributes that were set.</summary>
     public IEnumerable<(string Name, string Value)> Attributes =>
-        from one in exchange.Arguments.Fields() where one.Value.Type == 'S' select (one.Name, one.Value.Text!);
+        from one in exchange.Arguments.Fields()
+        where one is { Value.Type: 'S', Name: not Regional }
+        select (one.Name, one.Value.Text!);
 
     /// <summary>Its tags.</summary>
     public SortedDictionary<string, string> Tags => SqsAttributes.TagsIn(exchange.Arguments);

@@ -92,6 +92,10 @@ internal sealed class BucketPolicy(PolicyStatement[] statements)
     /// <summary>True if the policy has a key that older members do not know.</summary>
     public bool HasNewKey => statements.SelectMany(static one => one.Conditions).Any(static one => one.Key.IsNew);
 
+    /// <summary>True if one of its actions can only mean RestoreObject, which older members do not know.</summary>
+    public bool HasNewAction => statements.SelectMany(static one => one.Actions.Patterns).Any(static pattern =>
+        S3Operations.ActionNames.All(name => name == S3Action.RestoreObject.Name || !pattern.Matches(name, null)));
+
     /// <summary>Evaluates a request. Deny wins.</summary>
     /// <param name="question">The request.</param>
     /// <param name="ignoresPublic">True if the bucket has the setting RestrictPublicBuckets.</param>

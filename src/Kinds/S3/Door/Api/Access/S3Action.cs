@@ -85,6 +85,7 @@ internal sealed record S3Action(string Name, Right Right, string? VersionName)
     public static readonly S3Action GetObjectAttributes = Of(Right.ReadKey, "s3:GetObjectVersionAttributes");
     public static readonly S3Action PutObject = Of(Right.WriteKey);
     public static readonly S3Action DeleteObject = Of(Right.WriteKey, "s3:DeleteObjectVersion");
+    public static readonly S3Action RestoreObject = Of(Right.WriteKey, "s3:RestoreObject");
     public static readonly S3Action GetObjectAcl = Of(Right.ReadKey, "s3:GetObjectVersionAcl");
     public static readonly S3Action PutObjectAcl = Of(Right.WriteKey, "s3:PutObjectVersionAcl");
     public static readonly S3Action GetObjectTagging = Of(Right.ReadKey, "s3:GetObjectVersionTagging");

@@ -20,7 +20,7 @@ internal static class AbsentSettings
 
         Read("Encryption", "encryption", "EncryptionConfiguration", BucketEncryption.GetAsync),
         Write("Put", "Encryption", "encryption", "PutEncryptionConfiguration", BucketEncryption.PutAsync),
-        Write("Delete", "Encryption", "encryption", "PutEncryptionConfiguration", DeleteAsync),
+        Write("Delete", "Encryption", "encryption", "PutEncryptionConfiguration", BucketEncryption.DeleteAsync),
 
         .. Missing(
             "Replication", "replication", "ReplicationConfiguration", S3Error.ReplicationConfigurationNotFoundError),

@@ -1,10 +1,14 @@
+using System.Text;
+using Quorate.Core;
 using Quorate.S3.Door.Api.Xml;
+using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Handlers;
 
 /// <summary>
 /// Serves SSE-S3. In a cluster that requires encryption at rest, every bucket has it and cannot lose it, as in Amazon
-/// S3. Nothing is stored, so data that is restored into another cluster never claims an encryption that it lacks.
+/// S3. Responses follow the cluster, so data that is restored into another one never claims an encryption that it
+/// lacks. The stored setting only lets an object be copied onto itself, which is how S3 encrypts old objects.
 /// </summary>
 internal static class BucketEncryption
 {
@@ -41,6 +45,13 @@ internal static class BucketEncryption
             throw ApiErrors.NotImplemented(OtherKeys);
         }
 
-        await call.Response.SendAsync(200).ConfigureAwait(false);
+        await (call.Exchange.Keyspace.Node.Level >= FeatureLevel.ConfiguredEncryption
+            ? call.SetDocumentAsync(BucketDocument.Encryption, Encoding.ASCII.GetBytes(Algorithm))
+            : call.Response.SendAsync(200)).ConfigureAwait(false);
     }
+
+    /// <summary>Serves DeleteBucketEncryption.</summary>
+    public static ValueTask DeleteAsync(ApiCall call) => call.Bucket.Has(BucketDocument.Encryption)
+        ? call.SetDocumentAsync(BucketDocument.Encryption, default)
+        : call.Response.SendAsync(204);
 }

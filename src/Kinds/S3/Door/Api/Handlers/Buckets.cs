@@ -32,7 +32,7 @@ internal static class Buckets
         string existingRegion = Regions.Of(call.View, call.Access.Bucket);
         XmlInput? settings = await call.TryReadXmlAsync("CreateBucketConfiguration").ConfigureAwait(false);
         string? endpoint = Regions.OfRequest(call);
-        string? location = Regions.Choose(endpoint, settings?.Value("LocationConstraint") is [_, ..] one ? one : null);
+        string? location = ChooseLocation(call, endpoint, settings);
         ImmutableArray<(BucketDocument Kind, byte[] Bytes)> documents = [.. FirstDocuments(call, settings, location)];
         if (!documents.IsEmpty) { call.RequireUpgrade("tags or ownership controls in CreateBucket"); }
         bool hasLock = ApiCall.IsTrue(call.Request.Header("x-amz-bucket-object-lock-enabled"));
@@ -133,6 +133,19 @@ internal static class Buckets
             .ConfigureAwait(false);
     }
 
+    // Tools create their bucket before each upload, and must reach one that an earlier release has let them create.
+    private static string? ChooseLocation(ApiCall call, string? endpoint, XmlInput? settings)
+    {
+        try
+        {
+            return Regions.Choose(endpoint, settings?.Value("LocationConstraint") is [_, ..] one ? one : null);
+        }
+        catch (S3Exception) when (call.Access.Bucket is not null && call.Allows(S3Action.HeadBucket))
+        {
+            throw new S3Exception(S3Error.BucketAlreadyOwnedByYou);
+        }
+    }
+
     private static IEnumerable<(BucketDocument, byte[])> FirstDocuments(
         ApiCall call, XmlInput? settings, string? location)
     {
@@ -142,7 +155,7 @@ internal static class Buckets
             yield return (BucketDocument.Location, Encoding.ASCII.GetBytes(location));
         }
 
-        if (settings?.Child("Tags") is { } list && TagSets.FromList(list, TagSets.MaxOfBucket) is [_, ..] tags)
+        if (settings?.Child("Tags") is { } list && TagSets.OfNewBucket(list) is [_, ..] tags)
         {
             yield return (BucketDocument.Tags, TagSets.ToXml(tags).Finish().ToArray());
         }

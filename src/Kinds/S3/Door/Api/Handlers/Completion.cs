@@ -40,7 +40,8 @@ internal static class Completion
             .ConfigureAwait(false);
     }
 
-    // S3 refuses to replace an object that was written during the upload, even if its ETag matches.
+    // S3 refuses to replace an object that was written during the upload, even if its ETag matches. Nor does
+    // a key count as free if its object was deleted during the upload.
     private static void RequireNoConflict(ApiCall call, Upload upload)
     {
         if (call.Request.Header("if-match") is { } etag
@@ -48,6 +49,12 @@ internal static class Completion
             && current.Sequence > upload.Id.Value && Conditions.Matches(etag, current.ETag))
         {
             throw new S3Exception(S3Error.ConditionalRequestConflict).With("Condition", "If-Match");
+        }
+
+        if (upload.HadObject && call.Request.Header("if-none-match") is not null
+            && ObjectQueries.Current(call.View, call.Bucket, call.Key) is null)
+        {
+            throw new S3Exception(S3Error.ConditionalRequestConflict).With("Condition", "If-None-Match");
         }
     }
 

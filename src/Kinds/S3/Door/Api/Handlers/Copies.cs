@@ -24,7 +24,8 @@ internal static class Copies
         bool isInBucket = source.Name.Bucket == call.Bucket.Name;
         if (!CopySource.ReplacesHeaders(call.Request) && isInBucket && source.Name.Key == call.Key
             && source.Name.Version is null && chosen is null && !ObjectSettings.OwnHeaders.Any(HasHeader)
-            && call.Request.Header(BucketEncryption.Header) != BucketEncryption.Algorithm)
+            && call.Request.Header(BucketEncryption.Header) != BucketEncryption.Algorithm
+            && !call.Bucket.Has(BucketDocument.Encryption))
         {
             throw ApiErrors.InvalidRequest(
                 "This copy request is illegal because it is trying to copy an object to itself without changing the "
@@ -130,6 +131,7 @@ internal static class Copies
                     "The source of a copy request may not specifically refer to a delete marker by version id.");
         }
 
+        Restores.RequireReadable(call, found, "Operation is not valid for the source object's storage class");
         bool wantsTags = call.Request.Query("uploadId") is null && !CopySource.ReplacesTags(call.Request);
         bool givesTags = wantsTags && access.Allows(S3Action.GetObjectTagging, target);
         return wantsTags && !givesTags && !found.Tags.IsEmpty

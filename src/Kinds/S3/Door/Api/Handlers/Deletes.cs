@@ -15,6 +15,7 @@ internal static class Deletes
     public static async ValueTask OneAsync(ApiCall call)
     {
         const string SizeHeader = "x-amz-if-match-size";
+        CheckBypass(call);
         long? size = ApiCall.ParseNumber(call.Request.Header(SizeHeader), SizeHeader);
         Conditions conditions = ConditionHeaders.OfWrite(call.Request) with { IfSize = size };
         IndexReply reply = await call.CommitAsync(() =>
@@ -36,6 +37,9 @@ internal static class Deletes
         Item[] items = document.All("Object").Count() is > 0 and <= IndexLimits.Batch
             ? [.. document.All("Object").Select(Read)]
             : throw XmlInput.Malformed($"The document must list from 1 to {IndexLimits.Batch} objects.");
+
+        // Scripts that empty any bucket, such as that of Ceph's tests, send the header with the ids of all versions.
+        if (items.All(static item => item.Version is null)) { CheckBypass(call); }
         if (call.Access.ReadsTags) { await call.RenewAsync().ConfigureAwait(false); }
 
         // A client without any right must not be able to fill the log with empty commands.
@@ -66,6 +70,13 @@ internal static class Deletes
         }
 
         await call.SendAsync(xml).ConfigureAwait(false);
+    }
+
+    private static void CheckBypass(ApiCall call)
+    {
+        if (call.Request.Header(ApiCall.BypassHeader) is null || call.Bucket.HasObjectLock) { return; }
+        throw ApiErrors.InvalidArgument($"{ApiCall.BypassHeader} is only applicable to Object Lock enabled buckets.")
+            .WithArgument(ApiCall.BypassHeader);
     }
 
     private static Item Read(XmlInput element)

@@ -114,7 +114,7 @@ internal sealed class ObjectLists
     {
         (string key, string id) = (Text("key-marker"), Text("upload-id-marker"));
         UploadId? after = key == "" || id == "" ? null
-            : UploadId.TryParse(id, out UploadId parsed) ? parsed
+            : UploadId.TryParse(id, out UploadId parsed) && !IsOfAnotherKey(key, parsed) ? parsed
             : throw ApiErrors.InvalidArgument("Invalid uploadId marker").WithArgument("upload-id-marker", id);
         ListPage<Upload> page = Listings.Uploads(_call.View, _call.Bucket, Begin(key, isOfUploads: true), after);
         AddKey("KeyMarker", key).Add("UploadIdMarker", key == "" ? "" : id).Add("IsTruncated", page.IsTruncated);
@@ -128,6 +128,11 @@ internal sealed class ObjectLists
 
         return End(page.Prefixes);
     }
+
+    // The marker's upload may have ended since the last page, so only one that exists elsewhere is wrong.
+    private bool IsOfAnotherKey(string key, UploadId id) =>
+        Listings.Uploads(_call.View, _call.Bucket, new("", "", "", IndexLimits.Batch)).Entries
+            .Exists(upload => upload.Id == id && upload.Key != key);
 
     private ListQuery Begin(string after, bool isOfUploads = false)
     {
@@ -151,6 +156,7 @@ internal sealed class ObjectLists
                 .Add("ChecksumAlgorithm", entry.Checksum.Algorithm.Implementation()?.Name)
                 .Add("ChecksumType", StoredChecksums.TypeOf(entry.Checksum))
                 .Add("Size", entry.Size).Add("StorageClass", StorageClasses.Of(entry.Headers));
+            Restores.Describe(_call, entry, _xml);
         }
 
         return showsOwner ? _xml.AddUser("Owner", _call.Bucket.Owner) : _xml;

@@ -42,7 +42,9 @@ internal static class ObjectReads
     private static async ValueTask SendAsync(ApiCall call, ObjectVersion version)
     {
         (S3Exchange exchange, HttpResponse response) = (call.Exchange, call.Response);
+        if (exchange.Method != "HEAD") { Restores.RequireReadable(call, version); }
         ObjectHeaders.Write(call, version);
+        Restores.Announce(call, version);
         if (!ConditionHeaders.Changed(exchange).AreMetBy(version))
         {
             response.Begin(304, 0);

@@ -64,10 +64,11 @@ internal static class Policies
     private static S3Exception? ObjectionTo(BucketPolicy policy, ApiCall call)
     {
         S3Keyspace keyspace = call.Exchange.Keyspace;
-        if (policy.HasNewKey && keyspace.Node.Level < FeatureLevel.BucketSettings)
+        if ((policy.HasNewKey && keyspace.Node.Level < FeatureLevel.BucketSettings)
+            || (keyspace.Node.Level < FeatureLevel.ArchivedObjects && policy.HasNewAction))
         {
             return PolicyParser.Malformed(
-                "The policy has a condition key that not all members of the cluster support. Upgrade them first.");
+                "The policy has a condition key or an action that not all members support. Upgrade them first.");
         }
 
         if (policy.IsPublic && call.Access.Rules.Block.HasFlag(PublicAccessBlock.BlockPublicPolicy))

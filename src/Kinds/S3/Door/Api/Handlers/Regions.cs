@@ -1,5 +1,6 @@
 using System.Text;
 using Quorate.Core;
+using Quorate.Doors.Aws;
 using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Handlers;
@@ -15,16 +16,6 @@ internal static class Regions
     private const string Ireland = "eu-west-1";
     private const string OldNameOfIreland = "EU";
     private const int MaxLength = 64;
-
-    private static readonly HashSet<string> OfAmazon =
-    [
-        "af-south-1", "ap-east-1", "ap-east-2", "ap-northeast-1", "ap-northeast-2", "ap-northeast-3", "ap-south-1",
-        "ap-south-2", "ap-southeast-1", "ap-southeast-2", "ap-southeast-3", "ap-southeast-4", "ap-southeast-5",
-        "ap-southeast-6", "ap-southeast-7", "ca-central-1", "ca-west-1", "cn-north-1", "cn-northwest-1", "eu-central-1",
-        "eu-central-2", "eu-north-1", "eu-south-1", "eu-south-2", Ireland, "eu-west-2", "eu-west-3", "eusc-de-east-1",
-        "il-central-1", "me-central-1", "me-south-1", "mx-central-1", "sa-east-1", Default, "us-east-2",
-        "us-gov-east-1", "us-gov-west-1", "us-west-1", "us-west-2",
-    ];
 
     /// <summary>Serves GetBucketLocation.</summary>
     public static ValueTask LocationAsync(ApiCall call)
@@ -60,7 +51,7 @@ internal static class Regions
     /// </summary>
     public static string? Choose(string? endpoint, string? constraint)
     {
-        if (endpoint is null || !OfAmazon.Contains(endpoint))
+        if (endpoint is null || !AmazonRegions.Contains(endpoint))
         {
             bool isName = constraint is null || (constraint.Length <= MaxLength
                 && constraint.All(static one => char.IsAsciiLetterOrDigit(one) || one is '-' or '_' or '.' or ':'));
@@ -69,7 +60,7 @@ internal static class Regions
 
         if (endpoint == Default)
         {
-            return constraint is null || (constraint != Default && OfAmazon.Contains(RegionOf(constraint)))
+            return constraint is null || (constraint != Default && AmazonRegions.Contains(RegionOf(constraint)))
                 ? constraint
                 : throw Invalid();
         }
@@ -86,7 +77,7 @@ internal static class Regions
     /// <summary>Returns the region by which ListBuckets filters, or null.</summary>
     public static string? Filter(ApiCall call) =>
         call.Request.Query("bucket-region") is not { } region ? null
-        : OfAmazon.Contains(region) || region == OfRequest(call) ? region
+        : AmazonRegions.Contains(region) || region == OfRequest(call) ? region
         : throw ApiErrors.InvalidArgument($"Argument value {region} is not a valid AWS Region")
             .WithArgument("bucket-region");
 

@@ -12,7 +12,17 @@ internal static class Tagging
     public static ValueTask GetObjectAsync(ApiCall call)
     {
         call.RefuseMarker();
-        ObjectVersion version = call.FindObject();
+        ObjectVersion version;
+        try
+        {
+            version = call.FindObject();
+        }
+        catch (S3Exception e) when (e.Error == S3Error.NoSuchKey)
+        {
+            e.With("Key", $"{call.Bucket.Name}/{call.Key}"); // Amazon names the bucket only in this operation.
+            throw;
+        }
+
         ObjectHeaders.WriteVersion(call.Response, ObjectHeaders.IdOf(call.Bucket, version));
         return call.SendAsync(TagSets.ToXml(version.Tags));
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Quorate.Core;
 using Quorate.Doors.Http1;
 using Quorate.S3.Door.Api.Access;
 using Quorate.S3.Door.Lifecycle;
@@ -129,8 +130,9 @@ internal static class ObjectHeaders
     {
         HttpRequest request = call.Request;
         string? label = StorageClasses.LabelOf(request.Header(ObjectSettings.StorageClassHeader));
-        ImmutableArray<NamedValue> stored =
-            label is not null && call.IsUpgraded ? [new(ObjectSettings.StorageClassHeader, label)] : [];
+        int level = ArchivedObjects.IsArchive(label) ? FeatureLevel.ArchivedObjects : FeatureLevel.BucketSettings;
+        bool isStored = label is not null && call.Exchange.Keyspace.Node.Level >= level;
+        ImmutableArray<NamedValue> stored = isStored ? [new(ObjectSettings.StorageClassHeader, label!)] : [];
         (int metadataBytes, int standardBytes) = (0, 0);
         foreach ((string name, string given) in request.Headers)
         {

@@ -3,7 +3,7 @@ using Quorate.S3.Machine.Index;
 
 namespace Quorate.S3.Door.Api.Objects;
 
-/// <summary>The storage classes of S3. A class is only a label here, because all objects are stored alike.</summary>
+/// <summary>The storage classes of S3. All objects are stored alike, whatever their class.</summary>
 internal static class StorageClasses
 {
     private const string Standard = "STANDARD";
@@ -16,8 +16,8 @@ internal static class StorageClasses
     /// <exception cref="S3Exception">The class is unknown.</exception>
     public static string? LabelOf(string? name) => name switch
     {
-        // Clients refuse to download an object of an archive class until it is restored.
-        null or "" or Standard or "GLACIER" or "DEEP_ARCHIVE" => null,
+        null or "" or Standard => null,
+        _ when ArchivedObjects.IsArchive(name) => name,
         "REDUCED_REDUNDANCY" or "STANDARD_IA" or "ONEZONE_IA" or "INTELLIGENT_TIERING" or "GLACIER_IR" => name,
         _ => throw new S3Exception(S3Error.InvalidStorageClass).With("StorageClassRequested", name),
     };

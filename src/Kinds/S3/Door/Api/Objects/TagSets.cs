@@ -38,9 +38,14 @@ internal static class TagSets
     public static ImmutableArray<NamedValue> FromXml(XmlInput tagging, int max) =>
         tagging.Child("TagSet") is { } list ? FromList(list, max) : [];
 
-    /// <summary>Reads the Tag elements in an element.</summary>
-    public static ImmutableArray<NamedValue> FromList(XmlInput list, int max) => Checked(
-        list.All("Tag").Select(static tag => new NamedValue(tag.Required("Key"), tag.Required("Value"))), max);
+    /// <summary>Reads the Tag elements of CreateBucket, which has its own message for a reserved key.</summary>
+    public static ImmutableArray<NamedValue> OfNewBucket(XmlInput list) =>
+        list.All("Tag").Any(static tag => IsReserved(tag.Required("Key")))
+            ? throw new S3Exception(
+                S3Error.InvalidTag,
+                "User-defined tag keys can't start with \"aws:\". This prefix is reserved for system tags. Remove "
+                + "\"aws:\" from your tag keys and try again.")
+            : FromList(list, MaxOfBucket);
 
     /// <summary>Writes a Tagging document.</summary>
     public static XmlOutput ToXml(ImmutableArray<NamedValue> tags)
@@ -49,6 +54,11 @@ internal static class TagSets
         foreach (NamedValue tag in tags) { xml.Open("Tag").Add("Key", tag.Name).Add("Value", tag.Value).Close(); }
         return xml;
     }
+
+    private static ImmutableArray<NamedValue> FromList(XmlInput list, int max) => Checked(
+        list.All("Tag").Select(static tag => new NamedValue(tag.Required("Key"), tag.Required("Value"))), max);
+
+    private static bool IsReserved(string key) => key.StartsWith("aws:", StringComparison.Ordinal);
 
     private static NamedValue Decode(string pair)
     {
@@ -69,7 +79,7 @@ internal static class TagSets
         if (RepeatedKey(tags) is { } twice) { throw Invalid("Cannot provide multiple Tags with the same key", twice); }
         foreach ((string key, string value) in tags)
         {
-            if (key.StartsWith("aws:", StringComparison.Ordinal))
+            if (IsReserved(key))
             {
                 throw Invalid(
                     isOfObject
