@@ -142,8 +142,9 @@ public sealed class AmazonAnswerTests : IAsyncDisposable
         string time = $"{_server.GetUtcNow():yyyyMMddTHHmmss}Z";
         RawS3Response refusal = await Client.ExpectAsync(
             "SignatureDoesNotMatch",
-            $"GET /%2Fbox/a?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=root/{time[..8]}/us-east-1/s3/aws4_request"
-            + $"&X-Amz-Date={time}&X-Amz-Expires=600&X-Amz-SignedHeaders=host&X-Amz-Signature={new string('0', 64)}");
+            $"GET /%2Fbox/a?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Date={time}&X-Amz-Expires=600"
+            + $"&X-Amz-Credential=root/{time[..8]}/us-east-1/s3/aws4_request"
+            + $"&X-Amz-SignedHeaders=host&X-Amz-Signature={new string('0', 64)}");
         Assert.StartsWith("GET\n//box/a", refusal.All("CanonicalRequest")[0], StringComparison.Ordinal);
     }
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Quorate.Core;
 using Quorate.Fixtures;
 using Quorate.S3.Machine.Index;
@@ -26,13 +27,15 @@ public sealed class ArchiveTests : IAsyncDisposable
         await Client.OkAsync("PUT /box/a", "one", Glacier, "x-amz-meta-k: v");
         await AssertArchivedAsync();
 
+        DateTimeOffset before = _server.GetUtcNow();
         await Client.ExpectAsync("202", Restore, TwoDays);
         await Client.ExpectAsync("200", Restore, TwoDays);
-        _server.Pass(TimeSpan.FromDays(2));
         RawS3Response read = await Client.OkAsync("GET /box/a");
         Assert.Equal(("one", "v"), (read.Text, read.Headers["x-amz-meta-k"]));
         Assert.Matches("^ongoing-request=\"false\", expiry-date=\".* 00:00:00 GMT\"$", read.Headers["x-amz-restore"]);
-        Assert.Equal(["false"], (await Client.OkAsync("GET /box", "", Status)).All("IsRestoreInProgress"));
+        string end = Assert.Single((await Client.OkAsync("GET /box", "", Status)).All("RestoreExpiryDate"));
+        Assert.InRange(
+            DateTimeOffset.Parse(end, CultureInfo.InvariantCulture), before.AddDays(2), _server.GetUtcNow().AddDays(3));
 
         // A copy inherits neither the class nor the restore.
         await Client.OkAsync("PUT /box/plain", "", Copy);
@@ -41,12 +44,13 @@ public sealed class ArchiveTests : IAsyncDisposable
         await Client.OkAsync("PUT /box/cold", "", Copy, Glacier);
         await Client.ExpectAsync("InvalidObjectState", "GET /box/cold");
 
-        _server.Pass(TimeSpan.FromDays(1));
+        _server.ApplyToBox(box => new RestoreObject(box, "a", null, before.AddDays(-1).ToUnixTimeMilliseconds()));
         await AssertArchivedAsync();
 
         async Task AssertArchivedAsync()
         {
-            Assert.Equal(["GLACIER"], (await Client.ExpectAsync("InvalidObjectState", "GET /box/a")).All("StorageClass"));
+            RawS3Response refusal = await Client.ExpectAsync("InvalidObjectState", "GET /box/a");
+            Assert.Equal(["GLACIER"], refusal.All("StorageClass"));
             await Client.ExpectAsync("InvalidObjectState", "PUT /box/b", "", Copy);
             Assert.DoesNotContain("x-amz-restore", (await Client.OkAsync("HEAD /box/a")).Headers.Keys);
             Assert.Empty((await Client.OkAsync("GET /box", "", Status)).All("RestoreStatus"));

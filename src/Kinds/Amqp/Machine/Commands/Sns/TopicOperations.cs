@@ -106,7 +106,8 @@ public static class TopicOperations
 
     // All regions and accounts name the same topics.
     private static OpResult Compare(SnsTopic topic, FieldTable wanted, SortedDictionary<string, string> tags) =>
-        wanted.Without(SnsTopic.Arn).Without(SnsTopic.Regional).Fields().Exists(one => topic[one.Name] != one.Value.Text)
+        wanted.Without(SnsTopic.Arn).Without(SnsTopic.Regional).Fields()
+            .Exists(one => topic[one.Name] != one.Value.Text)
             ? SqsFault.InvalidParameter.Because("Attributes Reason: Topic already exists with different attributes")
         : !tags.SequenceEqual(topic.Tags)
             ? SqsFault.InvalidParameter.Because("Tags Reason: Topic already exists with different tags")
