@@ -269,6 +269,17 @@ public sealed class AmazonAnswerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_metadata_of_a_form_is_not_decoded()
+    {
+        const string Word = "=?UTF-8?B?YWJj?=";
+        (string Name, string Value)[] fields = [("key", "a"), ("x-amz-meta-m", Word), ("file", "x")];
+        string form = string.Concat(fields.Select(static one =>
+            $"--b\r\nContent-Disposition: form-data; name=\"{one.Name}\"\r\n\r\n{one.Value}\r\n"));
+        await Client.OkAsync("POST /box", form + "--b--\r\n", "content-type: multipart/form-data; boundary=b");
+        Assert.Equal(Word, (await Client.OkAsync("HEAD /box/a")).Headers["x-amz-meta-m"]);
+    }
+
+    [Fact]
     public void Any_metadata_becomes_printable_and_survives_another_upload()
     {
         string[] pieces = ["=?UTF-8?Q?", "=?UTF-8?B?", "?=", "=", "C3", "=A9", "=0A", "_", "é", "😀", "YQ==", " "];

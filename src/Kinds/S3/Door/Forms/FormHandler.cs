@@ -81,7 +81,9 @@ internal static class FormHandler
             else if (name == "x-amz-checksum-algorithm") { request.AddHeader("x-amz-sdk-checksum-algorithm", value); }
             else if (name.Split('-') is ["x", "amz", ..] or ["content", _] or ["cache", "control"] or ["expires"])
             {
-                request.AddHeader(HttpSyntax.IsToken(name) ? name : throw Invalid("A field has no valid name."), value);
+                request.AddHeader(
+                    HttpSyntax.IsToken(name) ? name : throw Invalid("A field has no valid name."),
+                    name.StartsWith("x-amz-meta-", StringComparison.Ordinal) ? EncodedWords.Literal(value) : value);
             }
         }
     }

@@ -15,17 +15,22 @@ public sealed record Upload(
     string Key, UploadId Id, Moment Created, string Owner, ChecksumAlgorithm Algorithm, bool IsFullObject,
     ObjectSettings Settings)
 {
-    /// <summary>True if the key had an object then. It needs <see cref="FeatureLevel.UploadConflicts"/>.</summary>
+    private const int FullObjectFlag = 1;
+    private const int HadObjectFlag = 2;
+
+    /// <summary>True if its key had an object at first. It needs <see cref="FeatureLevel.UploadConflicts"/>.</summary>
     public bool HadObject { get; init; }
 
     internal static Upload Read(string key, ReadOnlySpan<byte> value)
     {
         var from = new ByteReader(value);
+        (ulong id, var created, string owner) = (from.VarUInt(), Moment.Read(ref from), from.Utf8());
+        ChecksumAlgorithm algorithm = ObjectChecksum.ReadAlgorithm(ref from);
+        int flags = from.ReadCount(FullObjectFlag | HadObjectFlag);
         var upload = new Upload(
-            key, new(from.VarUInt()), Moment.Read(ref from), from.Utf8(), ObjectChecksum.ReadAlgorithm(ref from),
-            from.Bool(), ObjectSettings.Read(ref from))
+            key, new(id), created, owner, algorithm, (flags & FullObjectFlag) != 0, ObjectSettings.Read(ref from))
         {
-            HadObject = from.Remaining > 0 && from.Bool(),
+            HadObject = (flags & HadObjectFlag) != 0,
         };
         from.End();
         return upload;
@@ -37,9 +42,8 @@ public sealed record Upload(
         Created.Write(to);
         to.Text(Owner);
         to.Number((int)Algorithm);
-        to.Bool(IsFullObject);
+        to.Number((IsFullObject ? FullObjectFlag : 0) | (HadObject ? HadObjectFlag : 0));
         Settings.Write(to);
-        if (HadObject) { to.Bool(true); }
     }
 }
 

@@ -24,6 +24,10 @@ internal static class EncodedWords
             : $"{Start}Q?{string.Concat(bytes.Select(Quote))}{End}";
     }
 
+    /// <summary>Returns what to store for a value that must not be decoded, such as that of a form.</summary>
+    public static string Literal(string value) =>
+        Decode(value) is null ? value : $"{Start}B?{Convert.ToBase64String(Encoding.UTF8.GetBytes(value))}{End}";
+
     private static string Quote(byte code) => code switch
     {
         (byte)' ' => "_",
