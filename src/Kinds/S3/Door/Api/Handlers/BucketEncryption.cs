@@ -45,9 +45,14 @@ internal static class BucketEncryption
             throw ApiErrors.NotImplemented(OtherKeys);
         }
 
-        await (call.Exchange.Keyspace.Node.Level >= FeatureLevel.ConfiguredEncryption
-            ? call.SetDocumentAsync(BucketDocument.Encryption, Encoding.ASCII.GetBytes(Algorithm))
-            : call.Response.SendAsync(200)).ConfigureAwait(false);
+        if (call.Exchange.Keyspace.Node.Level < FeatureLevel.ConfiguredEncryption)
+        {
+            await call.Response.SendAsync(200).ConfigureAwait(false);
+            return;
+        }
+
+        await call.SetDocumentAsync(BucketDocument.Encryption, Encoding.ASCII.GetBytes(Algorithm))
+            .ConfigureAwait(false);
     }
 
     /// <summary>Serves DeleteBucketEncryption.</summary>
