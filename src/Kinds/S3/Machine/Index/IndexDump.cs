@@ -36,10 +36,12 @@ public static class IndexDump
     {
         RowKind.Current or RowKind.Version when ArchivedObjects.IsArchived(ObjectVersion.Read("", value, true).Headers)
             => FeatureLevel.ArchivedObjects,
-        RowKind.Upload when Upload.Read("", value) is var upload
-            && (upload.HadObject || ArchivedObjects.IsArchived(upload.Settings.Headers)) => FeatureLevel.SixthRelease,
-        RowKind.Event when Fields.Whole(value, BucketEvent.Read) is { Type: > EventType.ExpireMarker }
-            or { Origin.Trace: not "" } => FeatureLevel.SixthRelease,
+        RowKind.Upload when Upload.Read("", value).HadObject => FeatureLevel.UploadConflicts,
+        RowKind.Upload when ArchivedObjects.IsArchived(Upload.Read("", value).Settings.Headers) =>
+            FeatureLevel.ArchivedObjects,
+        RowKind.Event when Fields.Whole(value, BucketEvent.Read).Type >= EventType.BeginRestore =>
+            FeatureLevel.ArchivedObjects,
+        RowKind.Event when Fields.Whole(value, BucketEvent.Read).Origin.Trace != "" => FeatureLevel.EventTraces,
         RowKind.History or RowKind.Outbox or RowKind.Event => FeatureLevel.BucketNotifications,
         RowKind.Document when row[^1] == (byte)BucketDocument.Notifications => FeatureLevel.BucketNotifications,
         RowKind.Document when row[^1] == (byte)BucketDocument.Location => FeatureLevel.BucketRegions,
