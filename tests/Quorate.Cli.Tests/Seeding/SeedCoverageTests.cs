@@ -16,6 +16,7 @@ public sealed class SeedCoverageTests
     {
         ["None"] = null,
         ["Acceleration"] = null, // It cannot be enabled.
+        ["Encryption"] = null, // The cluster decides whether objects are encrypted.
         ["Location"] = "region",
         ["VirtualHost"] = "vhost",
         ["Exchange"] = "exchanges",
