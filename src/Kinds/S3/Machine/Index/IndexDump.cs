@@ -32,11 +32,20 @@ public static class IndexDump
     };
 
     /// <summary>Returns the feature level that a well-formed row needs.</summary>
-    internal static int LevelOf(ReadOnlySpan<byte> row) => IndexRows.KindOf(row) switch
+    internal static int LevelOf(ReadOnlySpan<byte> row, ReadOnlySpan<byte> value) => IndexRows.KindOf(row) switch
     {
+        RowKind.Current or RowKind.Version when ArchivedObjects.IsArchived(ObjectVersion.Read("", value, true).Headers)
+            => FeatureLevel.ArchivedObjects,
+        RowKind.Upload when Upload.Read("", value).HadObject => FeatureLevel.UploadConflicts,
+        RowKind.Upload when ArchivedObjects.IsArchived(Upload.Read("", value).Settings.Headers) =>
+            FeatureLevel.ArchivedObjects,
+        RowKind.Event when Fields.Whole(value, BucketEvent.Read).Type >= EventType.BeginRestore =>
+            FeatureLevel.ArchivedObjects,
+        RowKind.Event when Fields.Whole(value, BucketEvent.Read).Origin.Trace != "" => FeatureLevel.EventTraces,
         RowKind.History or RowKind.Outbox or RowKind.Event => FeatureLevel.BucketNotifications,
         RowKind.Document when row[^1] == (byte)BucketDocument.Notifications => FeatureLevel.BucketNotifications,
         RowKind.Document when row[^1] == (byte)BucketDocument.Location => FeatureLevel.BucketRegions,
+        RowKind.Document when row[^1] == (byte)BucketDocument.Encryption => FeatureLevel.ConfiguredEncryption,
         _ => FeatureLevel.First,
     };
 
