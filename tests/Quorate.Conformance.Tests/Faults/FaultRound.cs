@@ -20,10 +20,7 @@ internal sealed record FaultRoundOptions
     /// <summary>A bug of the test's own, which the round must find.</summary>
     public Plant? Plant { get; init; }
 
-    public int Nodes { get; init; } = 3;
-
-    /// <summary>True for three loops, and a keyspace other than <c>default</c>, which the system loop holds.</summary>
-    public bool UsesDataLoop { get; init; }
+    public ClusterShape Shape { get; init; } = new();
 
     /// <summary>etcdctl and python3-etcd3 take part, where they are installed.</summary>
     public bool WithOtherClients { get; init; } = true;
@@ -88,7 +85,7 @@ internal sealed class FaultRound : IDisposable
         var about = new JsonObject
         {
             ["seed"] = options.Seed,
-            ["nodes"] = options.Nodes,
+            ["nodes"] = options.Shape.Members,
             ["faults"] = new JsonArray([.. options.Faults.Select(fault => (JsonNode)fault.ToString())]),
         };
         _journal = new Journal(_directory, about);
@@ -121,8 +118,8 @@ internal sealed class FaultRound : IDisposable
     private async Task<string?> RunAsync()
     {
         FaultNeeds needs = _options.Faults.Aggregate(FaultNeeds.None, (all, one) => all | one.Needs);
-        using var lab = new NetworkLab(_options.Nodes, _options.Seed);
-        using var cluster = new FaultCluster(lab, _directory, needs, Settings(_options.Seed), _options.UsesDataLoop);
+        using var lab = new NetworkLab(_options.Shape.Members, _options.Seed);
+        using var cluster = new FaultCluster(lab, _directory, needs, Settings(_options.Seed), _options.Shape);
         string? problem = null;
         try
         {
@@ -144,7 +141,7 @@ internal sealed class FaultRound : IDisposable
 
     private async Task<string?> RunAsync(FaultCluster cluster)
     {
-        if (_options.UsesDataLoop) { await cluster.CreateKeyspaceAsync(); }
+        await cluster.PrepareAsync();
         var random = new Random(_options.Seed);
         using var stopClients = new CancellationTokenSource();
         using var stopFaults = new CancellationTokenSource();
@@ -298,7 +295,7 @@ internal sealed class FaultRound : IDisposable
             Duration = duration,
             Line = string.Create(
                 CultureInfo.InvariantCulture,
-                $"seed {_options.Seed}: {string.Join(" + ", _options.Faults)}; {_options.Nodes} nodes, {duration.TotalSeconds:F0} s, {acknowledged} ok, {store.Count(HistoryEventType.Info)} unknown, {store.Count(HistoryEventType.Fail)} failed; struck: {string.Join(", ", struck.Select(row => $"{row.Key} {row.Value}"))}: {verdict}"),
+                $"seed {_options.Seed}: {string.Join(" + ", _options.Faults)}; {_options.Shape.Members} nodes, {duration.TotalSeconds:F0} s, {acknowledged} ok, {store.Count(HistoryEventType.Info)} unknown, {store.Count(HistoryEventType.Fail)} failed; struck: {string.Join(", ", struck.Select(row => $"{row.Key} {row.Value}"))}: {verdict}"),
         };
     }
 }

@@ -99,7 +99,7 @@ public sealed class FaultTests(ITestOutputHelper output)
     {
         ILookup<bool, RealFault> possible =
             RealFaults.All.Where(isChosen).ToLookup(static fault => fault.Unavailable is null);
-        await DemandAsync(new() { Seed = 1, Faults = [.. possible[true]], UsesDataLoop = usesDataLoop });
+        await DemandAsync(new() { Seed = 1, Faults = [.. possible[true]], Shape = new() { UsesDataLoop = usesDataLoop } });
         string[] untried = [.. possible[false].Select(static fault => $"{fault}: {fault.Unavailable}")];
         Assert.SkipWhen(untried.Length > 0, $"This machine cannot inject {string.Join("; ", untried)}");
     }
@@ -118,8 +118,7 @@ public sealed class FaultTests(ITestOutputHelper output)
             Seed = seed,
             Faults = [.. possible.Take(random.Next(1, 4))],
             Traffic = TimeSpan.FromSeconds(random.Next(40, 70)),
-            Nodes = random.Next(5) == 0 ? 5 : 3,
-            UsesDataLoop = random.Next(2) == 0,
+            Shape = ClusterShape.Draw(random),
         };
     }
 

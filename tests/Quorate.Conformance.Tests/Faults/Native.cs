@@ -18,6 +18,7 @@ internal static partial class Native
     public const int SignalTerminate = 15;
     public const int SignalContinue = 18;
     public const int SignalStop = 19;
+    public const int Killed = 128 + SignalKill; // The exit code of a process that SIGKILL has ended.
 
     [StructLayout(LayoutKind.Sequential)]
     public struct PollEntry

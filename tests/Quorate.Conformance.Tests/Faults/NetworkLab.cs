@@ -18,6 +18,9 @@ internal sealed partial class NetworkLab : IDisposable
 {
     private const string NamePrefix = "quorate-lab-";
 
+    private static int _labs;
+
+    private readonly string _name = $"{NamePrefix}{Environment.ProcessId}-{Interlocked.Increment(ref _labs)}";
     private readonly string _subnet;
     private readonly string[] _namespaces;
     private readonly List<SafeFileHandle> _devices = [];
@@ -29,12 +32,14 @@ internal sealed partial class NetworkLab : IDisposable
         Nodes = nodes;
         SkipUnlessPossible();
         RemoveStale();
-        _subnet = FreeSubnet();
-        _namespaces = [.. Enumerable.Range(0, nodes).Select(i => $"{NamePrefix}{Environment.ProcessId}-{i}")];
+        (_subnet, SafeFileHandle own) = TakeSubnet();
+        _namespaces = [.. Enumerable.Range(0, nodes).Select(i => $"{_name}-{i}")];
         try
         {
+            _devices.Add(own);
             for (int i = 0; i < nodes; i++) { AddNode(i); }
-            AddOurselves();
+            Ip("addr", "add", AddressOf(ClientPort) + "/24", "dev", DeviceOf(_subnet)).Succeeded();
+            Ip("link", "set", DeviceOf(_subnet), "up", "mtu", "9000").Succeeded();
             _hub = new PacketHub([.. _devices], seed);
         }
         catch
@@ -71,14 +76,14 @@ internal sealed partial class NetworkLab : IDisposable
         foreach (string name in _namespaces) { Remove(name); }
     }
 
-    private static void SkipUnlessPossible()
+    private void SkipUnlessPossible()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "network namespaces are a feature of Linux");
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "network namespaces need root");
         Assert.SkipUnless(File.Exists("/dev/net/tun"), "this machine has no TUN device");
         Tool.Find("ip");
         Tool.Find("nft");
-        string probe = $"{NamePrefix}{Environment.ProcessId}-probe";
+        string probe = $"{_name}-probe";
         Tool.Result added = Ip("netns", "add", probe);
         Assert.SkipUnless(added.ExitCode == 0, $"a network namespace cannot be made here: {added.Error.Trim()}");
         try
@@ -114,13 +119,22 @@ internal sealed partial class NetworkLab : IDisposable
         Ip("netns", "del", name);
     }
 
-    // Addresses for benchmarks of networks (RFC 2544), which nobody routes.
-    private static string FreeSubnet()
+    // These addresses are reserved for benchmarks (RFC 2544), so nobody routes them. A subnet belongs to the lab that
+    // has opened its device, which the kernel allows only once.
+    private static (string Subnet, SafeFileHandle Device) TakeSubnet()
     {
         for (int i = 0; i < 256; i++)
         {
-            string subnet = $"198.18.{((Environment.ProcessId + i) % 256).ToString(CultureInfo.InvariantCulture)}";
-            if (Ip("route", "show", subnet + ".0/24").Succeeded().Trim().Length == 0) { return subnet; }
+            string subnet = $"198.18.{(Environment.ProcessId + Volatile.Read(ref _labs) + i) % 256}";
+            if (Ip("route", "show", subnet + ".0/24").Succeeded().Trim().Length > 0) { continue; }
+            try
+            {
+                return (subnet, OpenDevice(DeviceOf(subnet)));
+            }
+            catch (InvalidOperationException)
+            {
+                // Another lab has just taken it.
+            }
         }
 
         throw new InvalidOperationException("all of 198.18.0.0/16 is in use");
@@ -130,19 +144,13 @@ internal sealed partial class NetworkLab : IDisposable
     {
         string name = _namespaces[node];
         Ip("netns", "add", name).Succeeded();
-        _devices.Add(InNamespace(name, () => OpenDevice("tun0")));
+        _devices.Insert(node, InNamespace(name, () => OpenDevice("tun0")));
         Ip("-n", name, "addr", "add", AddressOf(node) + "/24", "dev", "tun0").Succeeded();
         Ip("-n", name, "link", "set", "tun0", "up", "mtu", "9000").Succeeded();
         Ip("-n", name, "link", "set", "lo", "up").Succeeded();
     }
 
-    private void AddOurselves()
-    {
-        string device = "ql" + Environment.ProcessId.ToString(CultureInfo.InvariantCulture);
-        _devices.Add(OpenDevice(device));
-        Ip("addr", "add", AddressOf(ClientPort) + "/24", "dev", device).Succeeded();
-        Ip("link", "set", device, "up", "mtu", "9000").Succeeded();
-    }
+    private static string DeviceOf(string subnet) => "ql" + subnet;
 
     private static SafeFileHandle OpenDevice(string name)
     {

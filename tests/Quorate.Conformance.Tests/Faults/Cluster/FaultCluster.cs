@@ -11,18 +11,12 @@ namespace Quorate.Conformance.Tests.Faults;
 /// Servers in a network lab, and an operator who starts again whatever ended, as a service manager does. An end that no fault of
 /// the run explains is noted.
 /// </summary>
-internal sealed class FaultCluster : IDisposable
+internal sealed partial class FaultCluster : IDisposable
 {
-    private const int AdminPort = 2378;
-    private const int ClientPort = 2379;
-    private const int PeerPort = 2380;
-    private const string Keyspace = "data";
     private const int DiskMegabytes = 96;
-    private const int Killed = 128 + 9; // The exit code of whom SIGKILL has ended.
 
     private static readonly string[] ExplainedEnds = ["No space left on device", "Input/output error"];
 
-    private readonly string _directory;
     private readonly SmallDisk[] _disks;
     private readonly LoopDisk[] _loopDisks;
     private readonly Shim[] _shims;
@@ -38,17 +32,18 @@ internal sealed class FaultCluster : IDisposable
     /// <param name="directory">Holds their data.</param>
     /// <param name="needs">What the faults to come need.</param>
     /// <param name="settings">Flags for each of them.</param>
-    /// <param name="usesDataLoop">True for three loops; <see cref="CreateKeyspaceAsync"/> must follow.</param>
-    public FaultCluster(NetworkLab lab, string directory, FaultNeeds needs, string[] settings, bool usesDataLoop)
+    /// <param name="shape">The kind of cluster. <see cref="PrepareAsync"/> completes it.</param>
+    public FaultCluster(NetworkLab lab, string directory, FaultNeeds needs, string[] settings, ClusterShape shape)
     {
         Lab = lab;
-        _directory = directory;
-        int[] nodes = [.. Enumerable.Range(0, lab.Nodes)];
+        Directory = directory;
+        Shape = shape;
+        Commands = new(Path.Combine(directory, "commands.log"), Initialize());
+        int[] nodes = [.. Enumerable.Range(0, shape.Members)];
         _disks = needs.HasFlag(FaultNeeds.SmallDisk) ? [.. nodes.Select(node => new SmallDisk(DataDirectoryOf(node), DiskMegabytes))] : [];
         _loopDisks = needs.HasFlag(FaultNeeds.LoopDisk) ? [.. nodes.Select(node => new LoopDisk(DataDirectoryOf(node), DiskMegabytes))] : [];
         _shims = needs.HasFlag(FaultNeeds.Shim) ? [.. nodes.Select(node => new Shim(DataDirectoryOf(node)))] : [];
-        string cluster = string.Join(',', Enumerable.Range(0, lab.Nodes).Select(i => $"n{i}=http://{lab.AddressOf(i)}:{PeerPort}"));
-        Servers = [.. Enumerable.Range(0, lab.Nodes).Select(i => NewServer(i, cluster, settings, usesDataLoop))];
+        Servers = [.. nodes.Select(node => NewServer(node, settings))];
         _locks = [.. Servers.Select(_ => new Lock())];
         _lives = [.. Servers.Select(_ => new Life())];
         _keptDown = new int[Servers.Length];
@@ -71,26 +66,14 @@ internal sealed class FaultCluster : IDisposable
 
     public ImmutableArray<ServerProcess> Servers { get; }
 
-    /// <summary>Where clients reach them.</summary>
-    public IEnumerable<Uri> Endpoints => Servers.Select(server => server.Endpoint);
+    /// <summary>The directory of the round, which has the data and the logs.</summary>
+    public string Directory { get; }
 
     /// <summary>Ends of servers that were neither wanted nor the right answer to a fault of the disk, and the like.</summary>
     public ConcurrentQueue<string> Complaints { get; } = new();
 
-    /// <summary>Creates the keyspace that a data loop holds, and waits until every server serves it.</summary>
-    public Task CreateKeyspaceAsync() => Eventually.HoldsAsync(async () =>
-    {
-        // The cluster refuses it until every member has reported its feature level.
-        Tool.Quorate("keyspace", "create", Keyspace, "--endpoints", $"{Servers[0].Host}:{AdminPort}");
-        foreach (Uri endpoint in Endpoints)
-        {
-            using var client = new RpcClient([endpoint]);
-            await client.CallAsync(Rpcs.Range, KeyValues.One("none"), Eventually.Deadline);
-        }
-    });
-
     /// <summary>Where a server keeps its data.</summary>
-    public string DataDirectoryOf(int node) => Path.Combine(_directory, "n" + node.ToString(CultureInfo.InvariantCulture));
+    public string DataDirectoryOf(int node) => Path.Combine(Directory, "n" + node.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>SIGKILL, if it runs; false if it does not. It is started again once nobody keeps it down.</summary>
     public bool Kill(int node)
@@ -212,7 +195,7 @@ internal sealed class FaultCluster : IDisposable
         {
             try
             {
-                using var client = new RpcClient([Servers[node].Endpoint], TimeSpan.FromMilliseconds(300));
+                using RpcClient client = Connect([AddressOf(node, ServedProtocol.Etcd)], TimeSpan.FromMilliseconds(300));
                 StatusResponse status = await client.CallAsync(Rpcs.Status, new StatusRequest(), TimeSpan.FromMilliseconds(500));
                 if (status.Leader == status.Header.MemberId && status.Leader != 0) { return node; }
             }
@@ -242,22 +225,14 @@ internal sealed class FaultCluster : IDisposable
         _stop.Dispose();
     }
 
-    private ServerProcess NewServer(int node, string cluster, string[] settings, bool usesDataLoop)
+    private ServerProcess NewServer(int node, string[] settings)
     {
-        string address = Lab.AddressOf(node);
-        string clientUrl = $"http://{address}:{(usesDataLoop ? AdminPort : ClientPort)}";
-        string[] keyspace = usesDataLoop ? ["--keyspace-listen", $"{Keyspace}=http://{address}:{ClientPort}"] : [];
         return new ServerProcess(
-            $"n{node}", ClientPort, PeerPort,
-            [
-                "start", "--name", $"n{node}", "--data-dir", DataDirectoryOf(node), "--allow-plaintext",
-                "--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl, .. keyspace,
-                "--listen-peer-urls", $"http://{address}:{PeerPort}", "--initial-advertise-peer-urls", $"http://{address}:{PeerPort}",
-                "--initial-cluster", cluster, "--initial-cluster-token", "faults", .. settings,
-            ])
+            $"n{node}", AddressOf(node, ServedProtocol.Etcd).Port, PeerPort,
+            ["start", "--data-dir", DataDirectoryOf(node), .. ListenFlags(node), .. settings])
         {
-            Host = address,
-            Loops = usesDataLoop ? 3 : ServerProcess.TestedLoops,
+            Host = Lab.AddressOf(node),
+            Loops = Shape.UsesDataLoop ? 3 : ServerProcess.TestedLoops,
             Launch = start =>
             {
                 if (_shims.Length > 0) { _shims[node].AddTo(start); }
@@ -294,7 +269,7 @@ internal sealed class FaultCluster : IDisposable
 
             // The runtime takes a second to start on a busy machine; told to stop before its first line, it ends by the signal itself.
             bool wasYoung = !log.Contains("event=starting", StringComparison.Ordinal);
-            bool isExplained = life.EndIsWanted || Volatile.Read(ref _endsExpected[node]) > 0 || (life.MayBeKilled && code == Killed) || (life.IsTerminated && (code == 0 || wasYoung)) ||
+            bool isExplained = life.EndIsWanted || Volatile.Read(ref _endsExpected[node]) > 0 || (life.MayBeKilled && code == Native.Killed) || (life.IsTerminated && (code == 0 || wasYoung)) ||
                 ExplainedEnds.Any(end => log.Contains(end, StringComparison.Ordinal));
             if (!isExplained) { Complaints.Enqueue($"{server.Name} ended with {code}:\n{log}"); }
         }
