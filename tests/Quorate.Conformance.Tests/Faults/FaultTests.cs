@@ -17,7 +17,7 @@ public sealed class FaultTests(ITestOutputHelper output)
     private const string Variables = "QUORATE_FAULT_";
     private const int MostRounds = 3;
 
-    public static TheoryData<string> Kinds => [.. RealFaults.All.Select(fault => fault.Kind).Distinct()];
+    public static TheoryData<string> Kinds => [.. RealFaults.All.Where(fault => !fault.IsLong).Select(fault => fault.Kind).Distinct()];
 
     public static TheoryData<string> Plants => [.. Plant.All().Select(plant => plant.Name)];
 
@@ -26,7 +26,7 @@ public sealed class FaultTests(ITestOutputHelper output)
     // is what takes long. A fault that has no effect fails the test.
     [Theory]
     [MemberData(nameof(Kinds))]
-    public Task Promises_hold_under_faults_of(string kind) => DemandInTurnAsync(fault => fault.Kind == kind);
+    public Task Promises_hold_under_faults_of(string kind) => DemandInTurnAsync(fault => !fault.IsLong && fault.Kind == kind);
 
     // Goal: the same for a keyspace on a data loop, which shares the log with the member's other loops.
     [Fact]

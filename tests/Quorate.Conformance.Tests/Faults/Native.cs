@@ -28,6 +28,16 @@ internal static partial class Native
         public short Found;
     }
 
+    /// <summary>Sets a process's soft limit of open files. Returns the old one, or null if the process is gone.</summary>
+    public static long? SetFileLimit(int process, long soft)
+    {
+        const int openFiles = 7; // RLIMIT_NOFILE.
+        long[] old = new long[2]; // The soft and the hard limit.
+        return Limit(process, openFiles, null, old) == 0 && Limit(process, openFiles, [soft, old[1]], null) == 0
+            ? old[0]
+            : null;
+    }
+
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial SafeFileHandle Open(string path, int flags, int mode);
 
@@ -48,4 +58,7 @@ internal static partial class Native
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     public static partial int Kill(int process, int signal);
+
+    [LibraryImport("libc", EntryPoint = "prlimit", SetLastError = true)]
+    private static partial int Limit(int process, int resource, [In] long[]? wanted, [Out] long[]? old);
 }

@@ -21,12 +21,15 @@ internal static class PowerFaults
         IDisposable[] down = [.. nodes.Select(scene.Cluster.KeepDown)];
         IDisposable[] pauses = [.. nodes.Select(scene.Cluster.Pause)];
         scene.Note("power-cut", nodes);
-        bool areCopied = nodes.All(node => scene.Cluster.LoopDiskOf(node).TryCopy());
-        foreach (int node in nodes)
+        lock (scene.Cluster.DiskLock)
         {
-            scene.Cluster.Kill(node);
-            scene.Cluster.ShimOf(node).DelaySyncs(TimeSpan.Zero);
-            if (areCopied) { GoBack(scene, node, since); }
+            bool areCopied = nodes.All(node => scene.Cluster.LoopDiskOf(node).TryCopy());
+            foreach (int node in nodes)
+            {
+                scene.Cluster.Kill(node);
+                scene.Cluster.ShimOf(node).DelaySyncs(TimeSpan.Zero);
+                if (areCopied) { GoBack(scene, node, since); }
+            }
         }
 
         foreach (IDisposable held in (IDisposable[])[.. pauses, .. down]) { held.Dispose(); }

@@ -8,6 +8,9 @@ internal sealed record FaultScene(string Row, FaultCluster Cluster, Journal Jour
     /// <summary>How long the fault waits and holds, of what it does in a long run.</summary>
     public double Pace { get; init; } = 1;
 
+    /// <summary>The run that this scene belongs to. <see cref="RealFault.RunAsync"/> sets it.</summary>
+    public FaultRun Run { get; init; } = new(isSteady: false);
+
     /// <summary>Now, for <see cref="Strike"/>.</summary>
     public long Now => Journal.Strikes.Now;
 
@@ -16,6 +19,8 @@ internal sealed record FaultScene(string Row, FaultCluster Cluster, Journal Jour
     public int Nodes => Cluster.Servers.Length;
 
     public int AnyNode() => Random.Next(Nodes);
+
+    public int[] AllBut(int node) => [.. Shuffled().Where(other => other != node)];
 
     /// <summary>All nodes in some order.</summary>
     public int[] Shuffled()
@@ -46,17 +51,25 @@ internal sealed record FaultScene(string Row, FaultCluster Cluster, Journal Jour
         new([.. links.Select(link => Lab.Hub.Apply(link.From, link.To, policy))]);
 
     /// <summary>Waits for a random time, or until the fault is to end.</summary>
-    public async Task HoldAsync(int leastMilliseconds, int mostMilliseconds)
+    public Task HoldAsync(int leastMilliseconds, int mostMilliseconds) => HoldAsync(
+        RealTime.PassAsync((int)(Pace * Random.Next(leastMilliseconds, mostMilliseconds + 1)), Stop)
+            .ContinueWith(static _ => { }, TaskScheduler.Default));
+
+    /// <summary>Waits for a task, and changes nothing meanwhile. A standstill can make that longer.</summary>
+    public Task HoldAsync(Task time) => Cluster.Standstill.HoldAsync(Run, time);
+
+    /// <summary>Waits until a condition holds, the time is up, or the fault is to end.</summary>
+    public async Task WaitForAsync(Func<bool> condition, int seconds)
     {
-        try
+        for (int i = 0; i < 50 * seconds && !condition() && !Stop.IsCancellationRequested; i++)
         {
-            await RealTime.PassAsync((int)(Pace * Random.Next(leastMilliseconds, mostMilliseconds + 1)), Stop);
-        }
-        catch (OperationCanceledException)
-        {
-            // Asked to end: whoever holds something lets go now.
+            await RealTime.PassAsync(20, CancellationToken.None);
         }
     }
+
+    /// <inheritdoc cref="Standstill.TryBeginAsync"/>
+    public Task<IDisposable?> TryStandStillAsync(bool keepsSteadyFaults) =>
+        Cluster.Standstill.TryBeginAsync(Run, keepsSteadyFaults);
 }
 
 /// <summary>One policy over several links, until Dispose.</summary>
@@ -91,15 +104,30 @@ internal enum FaultNeeds
 
     /// <summary>Servers on disks of which a power cut can be made; not together with <see cref="SmallDisk"/>.</summary>
     LoopDisk = 16,
+
+    /// <summary>The keyspace, table, topic, queue and bucket of <see cref="Faults.Marks"/>.</summary>
+    Marks = 32,
+
+    /// <summary>Members that start with the last release.</summary>
+    LastRelease = 64,
 }
 
 /// <summary>One line of the table of faults.</summary>
 /// <param name="Row">The row of the catalogue, such as P1.</param>
 /// <param name="Name">What a history calls it.</param>
 /// <param name="Needs">What it needs.</param>
-/// <param name="RunAsync">Once: waits a little, breaks something, holds that for a while, and mends it before it returns.</param>
-internal sealed record RealFault(string Row, string Name, FaultNeeds Needs, Func<FaultScene, Task> RunAsync)
+/// <param name="InjectAsync">Once: waits a little, breaks something, holds that for a while, and mends it before it returns.</param>
+internal sealed record RealFault(string Row, string Name, FaultNeeds Needs, Func<FaultScene, Task> InjectAsync)
 {
+    /// <summary>
+    /// True if it leaves each member and link either working or plainly broken while it holds. The safety verdict must
+    /// take such a fault into account, whereas it promises nothing about speed.
+    /// </summary>
+    public bool IsSteady { get; init; }
+
+    /// <summary>True if it takes too long for CI, or needs the native binary. Only long runs draw it then.</summary>
+    public bool IsLong { get; init; }
+
     /// <summary>Why it cannot be made on this machine; null if it can.</summary>
     public string? Unavailable =>
         Needs.HasFlag(FaultNeeds.Processor) ? ControlGroup.ProcessorUnavailable
@@ -112,8 +140,13 @@ internal sealed record RealFault(string Row, string Name, FaultNeeds Needs, Func
         'P' => "processes",
         'N' or 'K' => Row is "N1" or "N2" or "N3" or "N4" or "N5" or "N10" or "K1" ? "links" : "packets",
         'D' => Needs.HasFlag(FaultNeeds.LoopDisk) ? "power" : "disks",
+        'O' or 'L' => "operations",
         _ => "clocks",
     };
+
+    /// <summary>Injects and heals the fault once.</summary>
+    public Task RunAsync(FaultScene scene) =>
+        scene.Cluster.Standstill.RunAsync(IsSteady, run => InjectAsync(scene with { Run = run }));
 
     public override string ToString() => $"{Row} {Name}";
 }
@@ -123,18 +156,23 @@ internal static class RealFaults
 {
     public static readonly RealFault[] All =
     [
-        new("P1", "kill", FaultNeeds.None, ProcessFaults.KillOneAsync),
-        new("P2", "kill-many", FaultNeeds.None, ProcessFaults.KillManyAsync),
+        new("P1", "kill", FaultNeeds.None, ProcessFaults.KillOneAsync) { IsSteady = true },
+        new("P2", "kill-many", FaultNeeds.None, ProcessFaults.KillManyAsync) { IsSteady = true },
         new("P3", "crash-at-call", FaultNeeds.Shim, DiskFaults.CrashAtCallAsync),
-        new("P4", "pause", FaultNeeds.None, ProcessFaults.PauseAsync),
+        new("P4", "pause", FaultNeeds.None, ProcessFaults.PauseAsync) { IsSteady = true },
         new("P5", "kill-in-recovery", FaultNeeds.None, ProcessFaults.KillInRecoveryAsync),
         new("P6", "slow-cpu", FaultNeeds.Processor, ProcessFaults.SlowProcessorAsync),
         new("P7", "out-of-memory", FaultNeeds.Memory, ProcessFaults.ExhaustMemoryAsync),
+        new("P8", "hang-thread", FaultNeeds.Shim | FaultNeeds.Marks, ResourceFaults.HangThreadAsync) { IsLong = true },
+        new("P9", "no-descriptors", FaultNeeds.Shim | FaultNeeds.Marks, ResourceFaults.TakeDescriptorsAsync)
+        {
+            IsLong = true,
+        },
         new("P10", "rolling-restart", FaultNeeds.None, ProcessFaults.RollingRestartAsync),
-        new("N1", "partition", FaultNeeds.None, NetworkFaults.PartitionAsync),
-        new("N2", "ring", FaultNeeds.None, NetworkFaults.RingAsync),
-        new("N3", "one-way", FaultNeeds.None, NetworkFaults.OneWayAsync),
-        new("N4", "isolate-leader", FaultNeeds.None, NetworkFaults.IsolateLeaderAsync),
+        new("N1", "partition", FaultNeeds.None, NetworkFaults.PartitionAsync) { IsSteady = true },
+        new("N2", "ring", FaultNeeds.None, NetworkFaults.RingAsync) { IsSteady = true },
+        new("N3", "one-way", FaultNeeds.None, NetworkFaults.OneWayAsync) { IsSteady = true },
+        new("N4", "isolate-leader", FaultNeeds.None, NetworkFaults.IsolateLeaderAsync) { IsSteady = true },
         new("N5", "flap", FaultNeeds.None, NetworkFaults.FlapAsync),
         new("N6", "delay", FaultNeeds.None, NetworkFaults.DelayAsync),
         new("N7", "loss", FaultNeeds.None, NetworkFaults.LoseAsync),
@@ -149,10 +187,19 @@ internal static class RealFaults
         new("D1", "power-cut", FaultNeeds.Shim | FaultNeeds.LoopDisk, PowerFaults.CutAsync),
         new("D5", "sync-eio", FaultNeeds.Shim, DiskFaults.FailSyncAsync),
         new("D6", "write-eio", FaultNeeds.Shim, DiskFaults.FailWriteAsync),
-        new("D7", "full-disk", FaultNeeds.SmallDisk, DiskFaults.FillAsync),
+        new("D7", "full-disk", FaultNeeds.SmallDisk, DiskFaults.FillAsync) { IsSteady = true },
         new("D8", "no-new-file", FaultNeeds.SmallDisk, DiskFaults.TakeAllNamesAsync),
+        new("D11", "misdirect-write", FaultNeeds.Shim, MisdirectedWrites.RunAsync) { IsLong = true },
         new("D15", "stall-syncs", FaultNeeds.Shim, DiskFaults.StallSyncsAsync),
         new("D16", "slow-disk", FaultNeeds.Shim, DiskFaults.SlowDownAsync),
         new("K1", "lose-answers", FaultNeeds.None, NetworkFaults.LoseAnswersAsync),
+        new("O1", "replace-member", FaultNeeds.None, MemberOperations.LoseDiskAsync) { IsSteady = true },
+        new("O2", "drain-leader", FaultNeeds.None, MemberOperations.DrainLeaderAsync) { IsSteady = true, IsLong = true },
+        new("O3", "add-shards", FaultNeeds.None, ShardOperations.AddShardsAsync) { IsSteady = true },
+        new("O4", "upgrade", FaultNeeds.LastRelease, RollingUpgrade.RunAsync) { IsLong = true },
+        new("O5", "interrupt-snapshot", FaultNeeds.Shim, MemberOperations.InterruptSnapshotAsync) { IsLong = true },
+        new("O9", "backup-and-restore", FaultNeeds.Marks, BackupAndRestore.RunAsync) { IsLong = true },
+        new("O10", "believe-verdict", FaultNeeds.Marks, VerdictFaults.BelieveAsync),
+        new("L2", "hot-key", FaultNeeds.Marks, HotKeys.RunAsync) { IsLong = true },
     ];
 }

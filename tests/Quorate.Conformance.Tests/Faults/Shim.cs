@@ -1,8 +1,25 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.IO.MemoryMappedFiles;
+using System.Text;
 
 namespace Quorate.Conformance.Tests.Faults;
+
+/// <summary>The calls in which a thread can be made to hang. The numbers are those of <c>shim.c</c>.</summary>
+internal enum HangPlace
+{
+    LogSync = 1,
+    LoopSend = 2,
+    JobWrite = 3,
+    SegmentWrite = 4,
+}
+
+/// <summary>The files in which a write can be misdirected. The numbers are those of <c>shim.c</c>.</summary>
+internal enum MisdirectedFile
+{
+    Log = 1,
+    Table = 2,
+}
 
 /// <summary>Gives orders to <c>shim.c</c> in one server: its syncs, writes and wall clock.</summary>
 internal sealed class Shim : IDisposable
@@ -18,7 +35,14 @@ internal sealed class Shim : IDisposable
     private const int FailedWriteCount = 64;
     private const int CrashCount = 72;
     private const int ClockReadCount = 80;
-    private const int Size = 88;
+    private const int PlaceToHang = 88;
+    private const int FileToMisdirect = 96;
+    private const int HangCount = 104;
+    private const int MisdirectionCount = 112;
+    private const int RefusedDescriptorCount = 120;
+    private const int PathOfMisdirection = 128;
+    private const int PathBytes = 4096;
+    private const int Size = PathOfMisdirection + PathBytes;
 
     private readonly string _file;
     private readonly string _libraryDirectory;
@@ -64,6 +88,32 @@ internal sealed class Shim : IDisposable
 
     /// <summary>How often the server read a wall clock that was wrong.</summary>
     public long WrongClockReads => _orders.ReadInt64(ClockReadCount);
+
+    /// <summary>Threads that were made to hang so far.</summary>
+    public long Hangs => _orders.ReadInt64(HangCount);
+
+    /// <summary>Writes that went to the wrong offset so far.</summary>
+    public long Misdirections => _orders.ReadInt64(MisdirectionCount);
+
+    /// <summary>The file of the last of those writes.</summary>
+    public string MisdirectedPath
+    {
+        get
+        {
+            byte[] path = new byte[PathBytes];
+            _orders.ReadArray(PathOfMisdirection, path, 0, path.Length);
+            return Encoding.UTF8.GetString(path, 0, Array.IndexOf(path, (byte)0));
+        }
+    }
+
+    /// <summary>How often the kernel had no descriptor for a file or a connection.</summary>
+    public long RefusedDescriptors => _orders.ReadInt64(RefusedDescriptorCount);
+
+    /// <summary>Makes the next thread that reaches a place hang forever. Null takes that back.</summary>
+    public void Hang(HangPlace? place) => _orders.Write(PlaceToHang, (long)(place ?? 0));
+
+    /// <summary>Sends the next write to such a file to the wrong offset. Null takes that back.</summary>
+    public void Misdirect(MisdirectedFile? file) => _orders.Write(FileToMisdirect, (long)(file ?? 0));
 
     /// <summary>Adds what makes a process load the shim.</summary>
     public void AddTo(ProcessStartInfo start)

@@ -10,16 +10,23 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
+
+enum { PATH_BYTES = 4096, PAGE_BYTES = 4096 };
+enum { LOG_SYNC = 1, LOOP_SEND, JOB_WRITE, SEGMENT_WRITE }; /* HangPlace in Shim.cs. */
+enum { LOG_FILE = 1, TABLE_FILE };                          /* MisdirectedFile in Shim.cs. */
 
 struct orders {
     int64_t clock_offset_nanos; /* Added to the wall clock. */
@@ -34,6 +41,13 @@ struct orders {
     int64_t failed_writes;
     int64_t crashes;
     int64_t clock_reads;        /* The wall clock was read with an offset. */
+    /* Orders for one call, and their answers. */
+    int64_t place_to_hang;      /* The next thread that gets there hangs forever. */
+    int64_t file_to_misdirect;  /* The next write to such a file goes to the wrong offset. */
+    int64_t hangs;
+    int64_t misdirections;
+    int64_t refused_descriptors; /* Calls that failed with EMFILE. */
+    char misdirected_path[PATH_BYTES];
 };
 
 static struct orders none;
@@ -60,13 +74,35 @@ static int take(volatile int64_t *stock) {
     return 0;
 }
 
+/* Takes an order that is meant for one call. */
+static int take_order(volatile int64_t *order, int64_t wanted) {
+    return __atomic_compare_exchange_n(order, &wanted, 0, 0, __ATOMIC_ACQ_REL, __ATOMIC_RELAXED);
+}
+
+static void path_of(int fd, char path[PATH_BYTES]) {
+    char link[64];
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    ssize_t length = readlink(link, path, PATH_BYTES - 1);
+    path[length < 0 ? 0 : length] = 0;
+}
+
+static int has_extension(int fd, const char *extension) {
+    char path[PATH_BYTES];
+    path_of(fd, path);
+    const char *dot = strrchr(path, '.');
+    return dot && strcmp(dot, extension) == 0;
+}
+
+static int is_thread(const char *prefix) {
+    char name[16] = "";
+    prctl(PR_GET_NAME, name);
+    return strncmp(name, prefix, strlen(prefix)) == 0;
+}
+
 /* 0: outside the data directory. 1: one of the small files at its top. 2: a file of the log or of a shard. */
 static int depth_of(int fd) {
-    char link[64], path[4096];
-    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    ssize_t length = readlink(link, path, sizeof path - 1);
-    if (length < 0) return 0;
-    path[length] = 0;
+    char path[PATH_BYTES];
+    path_of(fd, path);
     if (strncmp(path, data, strlen(data)) != 0) return 0;
     return strchr(path + strlen(data), '/') ? 2 : 1;
 }
@@ -78,6 +114,23 @@ static void maybe_crash(void) {
         count(&orders->crashes);
         kill(getpid(), SIGKILL);
     }
+}
+
+static void maybe_hang(int place, const char *thread) {
+    if (orders->place_to_hang != place || !is_thread(thread) || !take_order(&orders->place_to_hang, place)) return;
+    count(&orders->hangs);
+    for (;;) pause();
+}
+
+/* Returns the offset at which a write really happens. Zeros that prepare a log file are left alone. */
+static off_t direct(int fd, const void *bytes, size_t length, off_t at) {
+    static const char zeros[32];
+    int64_t file = orders->file_to_misdirect;
+    if (!file || length < sizeof zeros || memcmp(bytes, zeros, sizeof zeros) == 0 || is_thread("quorate-segment")) return at;
+    if (!has_extension(fd, file == LOG_FILE ? ".wal" : ".sst") || !take_order(&orders->file_to_misdirect, file)) return at;
+    path_of(fd, (char *)orders->misdirected_path);
+    count(&orders->misdirections);
+    return at >= PAGE_BYTES ? at - PAGE_BYTES : at + PAGE_BYTES;
 }
 
 static int fails(volatile int64_t *left, volatile int64_t *answer) {
@@ -97,12 +150,15 @@ static void wait_micros(int64_t delay) {
 static int before_sync(int fd) {
     int depth = depth_of(fd);
     if (depth == 0) return 0;
+    if (orders->place_to_hang == LOG_SYNC && !is_thread("quorate-segment") && has_extension(fd, ".wal")) maybe_hang(LOG_SYNC, "");
+    maybe_hang(SEGMENT_WRITE, "quorate-segment");
     maybe_crash();
     wait_micros(orders->sync_delay_micros + orders->write_delay_micros);
     return depth == 2 && fails(&orders->syncs_to_fail, &orders->failed_syncs);
 }
 
 static int before_write(int fd) {
+    maybe_hang(JOB_WRITE, "quorate-job");
     if (orders->calls_to_crash == 0 && orders->writes_to_fail == 0 && orders->write_delay_micros == 0) return 0;
     int depth = depth_of(fd);
     if (depth == 0) return 0;
@@ -116,16 +172,39 @@ int fsync(int fd) { return before_sync(fd) ? -1 : (int)syscall(SYS_fsync, fd); }
 int fdatasync(int fd) { return before_sync(fd) ? -1 : (int)syscall(SYS_fdatasync, fd); }
 
 ssize_t pwrite(int fd, const void *bytes, size_t count, off_t at) {
-    return before_write(fd) ? -1 : (ssize_t)syscall(SYS_pwrite64, fd, bytes, count, at);
+    return before_write(fd) ? -1 : (ssize_t)syscall(SYS_pwrite64, fd, bytes, count, direct(fd, bytes, count, at));
 }
 
 ssize_t pwrite64(int fd, const void *bytes, size_t count, off_t at) { return pwrite(fd, bytes, count, at); }
 
 ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t at) {
+    if (count > 0) at = direct(fd, parts->iov_base, parts->iov_len, at);
     return before_write(fd) ? -1 : (ssize_t)syscall(SYS_pwritev, fd, parts, (long)count, (long)at, (long)((uint64_t)at >> 32));
 }
 
 ssize_t pwritev64(int fd, const struct iovec *parts, int count, off_t at) { return pwritev(fd, parts, count, at); }
+
+ssize_t send(int fd, const void *bytes, size_t length, int flags) {
+    maybe_hang(LOOP_SEND, "quorate-loop");
+    return (ssize_t)syscall(SYS_sendto, fd, bytes, length, (long)flags, NULL, 0L);
+}
+
+static int descriptor(long result) {
+    if (result < 0 && errno == EMFILE) count(&orders->refused_descriptors);
+    return (int)result;
+}
+
+int open64(const char *path, int flags, ...) {
+    va_list rest;
+    va_start(rest, flags);
+    long mode = va_arg(rest, int); /* The kernel ignores it unless the call creates a file. */
+    va_end(rest);
+    return descriptor(syscall(SYS_openat, (long)AT_FDCWD, path, (long)flags, mode));
+}
+
+int accept4(int fd, __SOCKADDR_ARG address, socklen_t *length, int flags) {
+    return descriptor(syscall(SYS_accept4, fd, address.__sockaddr__, length, (long)flags));
+}
 
 int rename(const char *from, const char *to) {
     if (strncmp(to, data, strlen(data)) == 0) maybe_crash();

@@ -20,7 +20,7 @@ internal sealed partial class FaultCluster
     public ClusterShape Shape { get; }
 
     /// <summary>The credentials for every protocol, or null if the cluster is open.</summary>
-    public ClusterLogin? Login { get; private set; }
+    public ClusterLogin? Login { get; set; }
 
     /// <summary>The PEM file of the certificate authority, or null without TLS.</summary>
     public string? CaFile => Shape.IsSecure ? Path.Combine(SecretsDirectory, "ca.crt") : null;
@@ -107,6 +107,7 @@ internal sealed partial class FaultCluster
                 await client.CallAsync(Rpcs.KeyspaceList, new KeyspaceListRequest(), Eventually.Deadline);
             Assert.Empty(Keyspaces.Except(list.Keyspaces.Select(static keyspace => keyspace.Name)));
         })));
+        if (_needs.HasFlag(FaultNeeds.Marks)) { await Marks.PrepareAsync(); }
     }
 
     private string UrlOf(int node, string scheme, int port) =>

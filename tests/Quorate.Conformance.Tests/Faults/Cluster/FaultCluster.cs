@@ -13,10 +13,14 @@ namespace Quorate.Conformance.Tests.Faults;
 /// </summary>
 internal sealed partial class FaultCluster : IDisposable
 {
+    /// <summary>The commit of the release that <see cref="FaultNeeds.LastRelease"/> starts.</summary>
+    public const string LastRelease = Release.Fifth;
+
     private const int DiskMegabytes = 96;
 
     private static readonly string[] ExplainedEnds = ["No space left on device", "Input/output error"];
 
+    private readonly FaultNeeds _needs;
     private readonly SmallDisk[] _disks;
     private readonly LoopDisk[] _loopDisks;
     private readonly Shim[] _shims;
@@ -38,12 +42,19 @@ internal sealed partial class FaultCluster : IDisposable
         Lab = lab;
         Directory = directory;
         Shape = shape;
+        _needs = needs;
+        Marks = new(this);
+        _http = new(NewHttpClient);
+        _wasErased = new bool[shape.Members];
+        _adminClients =
+            [.. AddressesOf(ServedProtocol.Transactions).Select(address => new Lazy<RpcClient>(() => Connect([address])))];
+        string build = needs.HasFlag(FaultNeeds.LastRelease) ? Release.Build(LastRelease) : ServerProcess.Binary;
         Commands = new(Path.Combine(directory, "commands.log"), Initialize());
         int[] nodes = [.. Enumerable.Range(0, shape.Members)];
         _disks = needs.HasFlag(FaultNeeds.SmallDisk) ? [.. nodes.Select(node => new SmallDisk(DataDirectoryOf(node), DiskMegabytes))] : [];
         _loopDisks = needs.HasFlag(FaultNeeds.LoopDisk) ? [.. nodes.Select(node => new LoopDisk(DataDirectoryOf(node), DiskMegabytes))] : [];
         _shims = needs.HasFlag(FaultNeeds.Shim) ? [.. nodes.Select(node => new Shim(DataDirectoryOf(node)))] : [];
-        Servers = [.. nodes.Select(node => NewServer(node, settings))];
+        Servers = [.. nodes.Select(node => NewServer(node, build, settings))];
         _locks = [.. Servers.Select(_ => new Lock())];
         _lives = [.. Servers.Select(_ => new Life())];
         _keptDown = new int[Servers.Length];
@@ -151,6 +162,24 @@ internal sealed partial class FaultCluster : IDisposable
         return new Undo(() => Signal(node, Native.SignalContinue));
     }
 
+    /// <summary>Lowers a member's limit of open files until the result is disposed. Null if it does not serve.</summary>
+    public IDisposable? TryLimitDescriptors(int node, long limit)
+    {
+        lock (_locks[node])
+        {
+            if (!IsServing(node)) { return null; }
+            (int process, Life life) = (Servers[node].ProcessId, _lives[node]);
+            if (Native.SetFileLimit(process, limit) is not { } old) { return null; }
+            return new Undo(() =>
+            {
+                lock (_locks[node])
+                {
+                    if (life == _lives[node] && Servers[node].IsRunning) { Native.SetFileLimit(process, old); }
+                }
+            });
+        }
+    }
+
     /// <summary>True if a server runs, is ready, and nobody has told it to end.</summary>
     public bool IsServing(int node)
     {
@@ -222,19 +251,24 @@ internal sealed partial class FaultCluster : IDisposable
         foreach (ServerProcess server in Servers) { server.Dispose(); }
         foreach (IDisposable disk in (IDisposable[])[.. _disks, .. _loopDisks]) { disk.Dispose(); }
         foreach (Shim shim in _shims) { shim.Dispose(); }
+        foreach (Lazy<RpcClient> client in _adminClients.Where(static one => one.IsValueCreated)) { client.Value.Dispose(); }
+        Http.Dispose();
+        _repairs.Dispose();
         _stop.Dispose();
     }
 
-    private ServerProcess NewServer(int node, string[] settings)
+    private ServerProcess NewServer(int node, string build, string[] settings)
     {
         return new ServerProcess(
             $"n{node}", AddressOf(node, ServedProtocol.Etcd).Port, PeerPort,
             ["start", "--data-dir", DataDirectoryOf(node), .. ListenFlags(node), .. settings])
         {
             Host = Lab.AddressOf(node),
+            Build = build,
             Loops = Shape.UsesDataLoop ? 3 : ServerProcess.TestedLoops,
             Launch = start =>
             {
+                if (_wasErased[node]) { start.ArgumentList.Add("--initial-cluster-state=existing"); }
                 if (_shims.Length > 0) { _shims[node].AddTo(start); }
                 return Lab.Launch(node, start);
             },
@@ -285,13 +319,6 @@ internal sealed partial class FaultCluster : IDisposable
         {
             if (Servers[node].IsRunning) { _ = Native.Kill(Servers[node].ProcessId, signal); }
         }
-    }
-
-    private sealed class Undo(Action undo) : IDisposable
-    {
-        private Action? _undo = undo;
-
-        public void Dispose() => Interlocked.Exchange(ref _undo, null)?.Invoke();
     }
 
     /// <summary>One life of a server, from a start to an end.</summary>

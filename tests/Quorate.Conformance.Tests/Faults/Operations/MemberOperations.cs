@@ -1,0 +1,132 @@
+using Quorate.Client.Calls;
+using Quorate.FrontDoors.Etcd.Protos;
+
+namespace Quorate.Conformance.Tests.Faults;
+
+/// <summary>Operations that change the members. Each ends with the same names at the same addresses.</summary>
+internal static class MemberOperations
+{
+    private const string WrongShard = "K5";
+    private const string Forwarded = "quorate_routed_requests_total";
+
+    /// <summary>A member loses its disk, and the operator replaces it.</summary>
+    public static async Task LoseDiskAsync(FaultScene scene)
+    {
+        await scene.HoldAsync(1000, 6000);
+        using IDisposable? repair = scene.Stop.IsCancellationRequested ? null : scene.Cluster.TryBeginRepair();
+        if (repair is null) { return; }
+        long since = scene.Now;
+        await ReplaceAsync(scene, await scene.LeaderOftenAsync());
+        scene.Strike(since, isSeen: true);
+    }
+
+    /// <summary>The same, but the new member is killed when another one starts to send it a snapshot.</summary>
+    public static async Task InterruptSnapshotAsync(FaultScene scene)
+    {
+        await scene.HoldAsync(3000, 10_000);
+        FaultCluster cluster = scene.Cluster;
+        using IDisposable? repair = scene.Stop.IsCancellationRequested ? null : cluster.TryBeginRepair();
+        if (repair is null) { return; }
+        int node = scene.AnyNode();
+        ServerProcess[] senders = [.. cluster.Servers.Where(server => server != cluster.Servers[node])];
+        int[] said = [.. cluster.Servers.Select(static server => server.Log.Length)];
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        foreach (ServerProcess sender in senders)
+        {
+            sender.Hears = line => _ = line.Contains("snapshot-started", StringComparison.Ordinal) && started.TrySetResult();
+        }
+
+        long since = scene.Now;
+        cluster.ShimOf(node).DelaySyncs(TimeSpan.FromMilliseconds(30));
+        Task replacement = ReplaceAsync(scene, node);
+        bool isKilled = await Task.WhenAny(started.Task, replacement) == started.Task && cluster.Kill(node);
+        cluster.ShimOf(node).DelaySyncs(TimeSpan.Zero);
+        await replacement;
+        scene.Strike(
+            since, isKilled && said.Index().Any(log => cluster.HasSaid(log.Index, log.Item, "snapshot-gave-up")));
+    }
+
+    /// <summary>The operator drains and removes the cluster's leader, and adds its machine again.</summary>
+    public static async Task DrainLeaderAsync(FaultScene scene)
+    {
+        await scene.HoldAsync(1000, 6000);
+        FaultCluster cluster = scene.Cluster;
+        using IDisposable? repair = scene.Stop.IsCancellationRequested ? null : cluster.TryBeginRepair();
+        PlacementStatusResponse? status = repair is null ? null : await cluster.AskAsync(Rpcs.PlacementStatus, new());
+        if (status?.Members.SingleOrDefault(member => member.Id == status.Leader) is not { } leader) { return; }
+        int node = FaultCluster.NodeOf(leader);
+        long since = scene.Now;
+        scene.Note("drain", node);
+        await scene.RepeatAsync("member", "drain", leader.Name, "--no-wait");
+        await scene.HoldAsync(0, 2000);
+        await scene.RepeatAsync("member", "drain", leader.Name);
+
+        // The member has no replica left, but clients still send it requests.
+        double? before = await cluster.TryReadMetricAsync(node, Forwarded);
+        await scene.HoldAsync(1000, 3000);
+        bool isAsked = await cluster.TryReadMetricAsync(node, Forwarded) > before;
+
+        using (cluster.KeepDown(node))
+        using (cluster.ExpectEnds(node))
+        {
+            scene.Note("remove", node);
+            await UntilMemberAsync(scene, node, static member => member is null, "remove", leader.Name);
+            cluster.Erase(node);
+            await UntilMemberAsync(
+                scene, node, static member => member is not null,
+                "add", leader.Name, "--peer-urls", cluster.PeerUrlOf(node), "--learner");
+        }
+
+        await UntilMemberAsync(scene, node, static member => member is { IsLearner: false }, "promote", leader.Name);
+        await scene.UntilSafeAsync();
+        scene.Note("added", node);
+        scene.Strike(since, isSeen: true);
+        if (isAsked) { scene.Journal.Strikes.Add(WrongShard, scene.Now); }
+    }
+
+    /// <summary>Erases a member's disk, replaces the member, and waits until the data is safe.</summary>
+    /// <remarks>The caller holds the result of <see cref="FaultCluster.TryBeginRepair"/>.</remarks>
+    public static async Task ReplaceAsync(FaultScene scene, int node)
+    {
+        FaultCluster cluster = scene.Cluster;
+        ulong old = 0;
+        await UntilMemberAsync(scene, node, member => (old = member!.ID) != 0);
+        using IDisposable down = cluster.KeepDown(node);
+        cluster.Erase(node);
+        scene.Note("erase-disk", node);
+        string[] replace = ["member", "replace", cluster.Servers[node].Name];
+        using (CancellationTokenSource? interruption = scene.SometimesInterrupt())
+        {
+            if (interruption is not null) { await scene.TryAsync(replace, interruption.Token, Hear); }
+        }
+
+        await UntilMemberAsync(
+            scene, node, member => member is { IsLearner: false } && member.ID != old,
+            stop => scene.TryAsync(replace, stop, Hear));
+        await scene.UntilSafeAsync();
+        scene.Note("replaced", node);
+
+        // The operator starts the member when the command has printed its flags.
+        void Hear(string line)
+        {
+            if (line.Contains("--initial-cluster-state existing", StringComparison.Ordinal)) { down.Dispose(); }
+        }
+    }
+
+    private static Task UntilMemberAsync(
+        FaultScene scene, int node, Func<Member?, bool> isDone, params string[] command) =>
+        UntilMemberAsync(scene, node, isDone, stop => scene.TryAsync(["member", .. command], stop));
+
+    // After an unknown outcome, the operator looks at the member list before it repeats a command.
+    private static Task UntilMemberAsync(
+        FaultScene scene, int node, Func<Member?, bool> isDone, Func<CancellationToken, Task> command) =>
+        scene.UntilAsync($"a change of the member n{node}", async stop =>
+        {
+            MemberListResponse? list = await scene.Cluster.AskAsync(Rpcs.MemberList, new() { Linearizable = true });
+            if (list is null) { return false; }
+            string url = scene.Cluster.PeerUrlOf(node);
+            if (isDone(list.Members.SingleOrDefault(member => member.PeerURLs.Contains(url)))) { return true; }
+            await command(stop);
+            return false;
+        });
+}
