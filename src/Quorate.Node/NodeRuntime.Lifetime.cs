@@ -76,7 +76,7 @@ public sealed partial class NodeRuntime
         _jobs.Start();
         _loops.Start();
         _network.Start();
-        _loopChecks = Supervisor.Every("loop-watch", TimeSpan.FromSeconds(1), _health.CheckLoops);
+        _loopChecks = Supervisor.Every("loop-watch", TimeSpan.FromSeconds(1), _health.CheckProgress);
         _directoryChecks = Supervisor.Every("directory-watch", TimeSpan.FromSeconds(1), _directory.Check);
     }
 

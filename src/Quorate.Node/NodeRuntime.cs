@@ -111,8 +111,8 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         }
 
         _limiter = new JobRateLimiter(options.SyncTarget, _syncLatency, CompactionPressure);
-        _sync = new SyncThread(_wal, new(options.Node), _syncLatency, _limiter, OnPersisted, Fail);
         _jobs = new JobThreads(options.JobThreads, _loops.JobDone, _limiter);
+        _sync = new SyncThread(_wal, new(options.Node), _syncLatency, _limiter, _jobs.Watch, OnPersisted, Fail);
         Func<DiskSpace> measure =
             environment.Space ?? (() => disk.Reserve.Refill(disk.GetDiskSpace(), options.ReserveBytes));
         _space = new SpaceMonitor(
@@ -120,7 +120,7 @@ public sealed partial class NodeRuntime : INodeClient, IRecoverableNode, IReader
         {
             LevelChanged = level => Post(core => core.Space = level),
         };
-        _health = new NodeHealth(_core, _loops, _space, Supervisor, log);
+        _health = new NodeHealth(_core, _loops, _jobs.Watch, _space, Supervisor, log);
         _directory = new DirectoryMonitor(disk.Root, _core, _wal, Fail);
         disk.Reserve.OnDiskFull = _space.MeasureSoon;
         disk.WaitForDescriptor = WaitForDescriptor;

@@ -11,7 +11,7 @@ public sealed class FailsOnLoggedErrorsAttribute : BeforeAfterTestAttribute
     private static readonly string[] AlwaysExpected =
     [
         // A busy test machine can cause these in any test.
-        "loop-stalled", "disk-stalled",
+        "loop-stalled", "disk-stalled", "job-stalled",
 
         // Only a test that sets a quota can reach one.
         "quota-reached",

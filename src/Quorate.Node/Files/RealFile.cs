@@ -35,6 +35,8 @@ internal class RealFile(string path, SafeFileHandle handle, ReadLatencyMonitor l
 
     public int Read(long offset, Span<byte> buffer)
     {
+        Loop.JobWatch.RecordProgress();
+
         // The read will probably block, so a thread that serves clients first hands its pending work to other threads.
         if (latency.ReadsOftenWait) { DoorThread.BeforeBlocking(); }
         long startTimestamp = Stopwatch.GetTimestamp();
@@ -84,6 +86,7 @@ internal class RealFile(string path, SafeFileHandle handle, ReadLatencyMonitor l
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {
         Loop.JobRateLimiter.Current?.Acquire(bytes.Length);
+        Loop.JobWatch.RecordProgress();
 
         // RandomAccess.Write continues after a short write, and reports its errors.
         int? releaseCount = reserve?.ReleaseCount;
@@ -135,6 +138,7 @@ internal class RealFile(string path, SafeFileHandle handle, ReadLatencyMonitor l
 
     public virtual void Sync()
     {
+        Loop.JobWatch.RecordProgress();
         if (Durability == SyncMode.None) { return; }
 
         // A failed sync is never retried, not even after EINTR, because Linux may already have marked the pages clean.

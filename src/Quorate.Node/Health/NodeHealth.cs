@@ -9,13 +9,15 @@ namespace Quorate.Node.Health;
 /// Collects the health problems of a node. It reads only in-memory state, so it responds even while the disk is
 /// unresponsive.
 /// </summary>
-internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor space, Supervisor tasks, INodeLog log)
+internal sealed class NodeHealth(
+    NodeCore core, NodeLoops loops, JobWatch jobs, SpaceMonitor space, Supervisor tasks, INodeLog log)
 {
     // For each event loop: its iteration (turn) count at the last check, and the seconds since that count changed.
     private readonly (long Turns, int Seconds)[] _progress = new (long, int)[loops.All.Length];
     // The longest time, in seconds, for which any event loop has currently made no progress. The time is measured by
     // counting checks instead of reading a clock, so a suspended process does not look stalled.
     private volatile int _secondsWithoutProgress;
+    private volatile string? _stalledJob;
 
     /// <summary>The health checks that the protocol servers (doors) have added.</summary>
     public ConcurrentQueue<Func<IEnumerable<HealthProblem>>> DoorChecks { get; } = new();
@@ -44,6 +46,11 @@ internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor sp
             problems.Add(new(HealthProblem.BackgroundTasks, "a loop is stalled"));
         }
 
+        if (_stalledJob is { } job)
+        {
+            problems.Add(new(HealthProblem.BackgroundTasks, $"the background job {job} is stalled"));
+        }
+
         problems.AddRange(tasks.Failures.Where(static task => task.IsFailing).Select(static task => new HealthProblem(
             HealthProblem.BackgroundTasks, $"the background task {task.Name} has failed with {task.LastError}")));
         problems.AddRange(core.OverQuota.Select(static name => new HealthProblem(
@@ -53,10 +60,23 @@ internal sealed class NodeHealth(NodeCore core, NodeLoops loops, SpaceMonitor sp
     }
 
     /// <summary>
-    /// Checks that each event loop makes progress. A read from an unresponsive disk can block a loop. Called once a
-    /// second.
+    /// Checks that each event loop and each background job makes progress. An unresponsive disk can block them. Called
+    /// once a second.
     /// </summary>
-    public void CheckLoops()
+    public void CheckProgress()
+    {
+        CheckLoops();
+        string? job = jobs.Check();
+        if (job == _stalledJob) { return; }
+        _stalledJob = job;
+        loops.System.Post(() => core.HasStalledJob = job is not null);
+        if (job is null) { return; }
+        log.Write(
+            LogSeverity.Error, "job-stalled", new("job", job), new("seconds", JobWatch.StallSeconds),
+            new("effect", "other members take over leadership; restart this member if the job does not continue"));
+    }
+
+    private void CheckLoops()
     {
         foreach (NodeLoop loop in loops.All)
         {

@@ -27,6 +27,8 @@ internal sealed class JobThreads
         }
     }
 
+    public JobWatch Watch { get; } = new();
+
     public (int Waiting, int Running) Counts
     {
         get { lock (_gate) { return (_isStopping ? 0 : _queue.Waiting, _queue.Running); } }
@@ -61,12 +63,14 @@ internal sealed class JobThreads
         while (Take() is { } job)
         {
             Exception? failure = null;
+            Watch.Begin(job.Name);
             try
             {
                 if (job.IsCompaction && _limiter is not null) { _limiter.Run(job.Run); }
                 else { job.Run(); }
             }
             catch (Exception e) { failure = e; } // NodeCore decides how to handle the failure.
+            Watch.End();
             lock (_gate)
             {
                 _queue.Finish(job);

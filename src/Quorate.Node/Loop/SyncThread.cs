@@ -38,6 +38,7 @@ internal sealed class SyncThread
     private readonly Action<Exception> _failed;
     private readonly LatencyCounter _latency;
     private readonly JobRateLimiter _limiter;
+    private readonly JobWatch _watch;
     private readonly Thread _thread;
     private readonly LogQueue _waiting;
     private readonly List<LogBatch> _currentBatches = new(8);
@@ -60,13 +61,14 @@ internal sealed class SyncThread
     private volatile bool _hasFailed; // Never becomes false again.
 
     public SyncThread(
-        WriteAheadLog log, LogQueue queue, LatencyCounter latency, JobRateLimiter limiter,
+        WriteAheadLog log, LogQueue queue, LatencyCounter latency, JobRateLimiter limiter, JobWatch watch,
         Action<List<LogBatch>> persisted, Action<Exception> failed)
     {
         _waiting = queue;
         _log = log;
         _log.StartJob = StartJob;
         _limiter = limiter;
+        _watch = watch;
         _latency = latency;
         _persisted = persisted;
         _failed = failed;
@@ -207,8 +209,10 @@ internal sealed class SyncThread
 
         void RunJob()
         {
+            _watch.Begin("log-segment");
             try { _limiter.Run(job.Run); }
             catch (Exception e) { Fail(e); }
+            _watch.End();
             RequestPrepare();
         }
     }

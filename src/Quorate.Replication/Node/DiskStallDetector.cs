@@ -5,7 +5,7 @@ namespace Quorate.Replication;
 /// <summary>
 /// Detects a stalled disk, on which a WAL write or fsync does not finish, and transfers this node's leaderships to
 /// other members. A leader with a stalled disk still sends heartbeats, so no follower would replace it. Leaderships are
-/// also transferred while the disk is nearly full.
+/// also transferred while the disk is nearly full, or a background job hangs.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="placement">
@@ -19,7 +19,7 @@ internal sealed class DiskStallDetector(NodeCore node, PlacementRunner? placemen
     private readonly long[] _awaitedBatchCounts = new long[2 * node.Loops.Length];
     private long _waitStartTick;
     private long _nextTransferTick;
-    private bool _isFull;
+    private bool _isUnfit; // The node can still vote, but should not lead.
 
     /// <summary>
     /// True from the time when a WAL batch exceeds the time limit, until a batch completes within the limit or no batch
@@ -42,14 +42,14 @@ internal sealed class DiskStallDetector(NodeCore node, PlacementRunner? placemen
             SetStalled(isStalled: true);
         }
 
-        if (_isFull != (node.DiskNearlyFull && node.Config.TransfersLeadershipWhileFull))
+        if (_isUnfit != (node.HasStalledJob || (node.DiskNearlyFull && node.Config.TransfersLeadershipWhileFull)))
         {
-            _isFull = !_isFull;
+            _isUnfit = !_isUnfit;
             placement?.ReportLoadSoon();
             _nextTransferTick = node.Now + node.Config.Raft.ElectionTicks;
         }
 
-        if ((IsStalled || _isFull) && node.Now >= _nextTransferTick) { node.RunWithLoopsPaused(TransferLeaderships); }
+        if ((IsStalled || _isUnfit) && node.Now >= _nextTransferTick) { node.RunWithLoopsPaused(TransferLeaderships); }
     }
 
     private bool AreAwaitedDurable()

@@ -120,6 +120,12 @@ public sealed partial class NodeCore : IDisposable
     public bool DiskStalled => _stallDetector.IsStalled;
 
     /// <summary>
+    /// True while a background job hangs. Writes stop once they need that flush or compaction, so the node transfers
+    /// its leaderships. The host sets it on the system loop.
+    /// </summary>
+    public bool HasStalledJob { get; set; }
+
+    /// <summary>
     /// The names of the keyspaces that have reached their quota, so this node refuses their writes. Thread-safe.
     /// </summary>
     public ImmutableArray<string> OverQuota => Quotas.OverQuota;

@@ -244,7 +244,7 @@ internal sealed class PlacementRunner(NodeCore node, PlacementConfig config)
         bool reportsAll = node.Level >= FeatureLevel.ManyKeyspaces;
         (long total, long free) = config.DiskSpace?.Invoke() ?? default;
         if (free < 0) { total = 0; } // The measurement failed, so the size is reported as unknown.
-        bool refuses = node.DiskNearlyFull || node.DiskStalled;
+        bool refuses = node.DiskNearlyFull || node.DiskStalled || node.HasStalledJob;
         var load = new NodeLoad(
             Math.Max(0, total), Math.Clamp(free, 0, Math.Max(0, total)),
             refuses ? PlacementPlan.RefusalPressure : statuses.Select(static status => status.WritePressure).DefaultIfEmpty().Max(),

@@ -64,6 +64,28 @@ public sealed class JobQueueTests
         }
     }
 
+    [Fact]
+    public void A_job_is_stalled_only_while_it_makes_no_progress()
+    {
+        using var done = new ManualResetEventSlim();
+        List<string?> found = [];
+        JobThreads jobs = null!;
+        jobs = new JobThreads(1, (_, _) => done.Set());
+        jobs.Start();
+        jobs.Post(new Job("flush", keyspace: 2, isMerge: false, () =>
+        {
+            for (int second = 0; second < JobWatch.StallSeconds; second++) { found.Add(jobs.Watch.Check()); }
+            JobWatch.RecordProgress();
+            for (int second = 0; second <= JobWatch.StallSeconds; second++) { found.Add(jobs.Watch.Check()); }
+        }));
+        Assert.True(done.Wait(Eventually.Deadline));
+        Assert.True(jobs.Stop(Eventually.Deadline));
+
+        string?[] quiet = new string?[JobWatch.StallSeconds - 1];
+        Assert.Equal([.. quiet, "flush", null, .. quiet, "flush"], found);
+        Assert.Null(jobs.Watch.Check());
+    }
+
     private static int StartAll(JobQueue queue)
     {
         int count = 0;
