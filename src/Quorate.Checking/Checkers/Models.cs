@@ -17,6 +17,7 @@ public static class Models
         new LeaseModel(),
         new LogModel(),
         new QueueModel(),
+        new DeliveryModel(),
         new UserModel(),
     ];
 

@@ -80,6 +80,8 @@ public static class FaultCatalogue
         new("K3", "a watch breaks and resumes at a compacted revision"),
         new("K4", "consumers keep joining and leaving a group"),
         new("K5", "a client asks the wrong shard", "the scenario `slots` covers it without counting it"),
+        new("K6", "a client closes its connection before the response arrives"),
+        new("K7", "a client stops reading"),
         new("L1", "clients send ten times the load that the cluster can serve, with retries"),
         new("L2", "one key is hot, or values and ranges are huge"),
         new("L3", "thousands of clients connect at once, or stay idle"),

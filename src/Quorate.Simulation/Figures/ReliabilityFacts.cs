@@ -35,9 +35,10 @@ public sealed partial class ReliabilityFacts
     /// <summary>
     /// Takes a line of a record: <c>{"fault":"P1","where":"real","checkers":["register"],"passed":9,"failed":0,"minutes":4.5}</c>,
     /// <c>{"total":"real","passed":30,"failed":0,"minutes":31.5,"operations":123456}</c>,
+    /// <c>{"protocol":"Redis","checkers":["append"],"passed":1,"failed":0,"minutes":1.2,"operations":900}</c>,
     /// <c>{"bug":"ack-before-sync","catalogue":1,"net":"Histories","seed":17,"within":200}</c> or
-    /// <c>{"scenario":"swarm","seed":877,"cause":"what was wrong, and what mended it"}</c>. The first two are added to what is there,
-    /// the third replaces what was known of the bug; a bug that was not caught has no net (or an empty one), and one that no seed showed
+    /// <c>{"scenario":"swarm","seed":877,"cause":"what was wrong, and what mended it"}</c>. The first three are added to what is there,
+    /// the fourth replaces what was known of the bug; a bug that was not caught has no net (or an empty one), and one that no seed showed
     /// no seed (or 0). The last one explains a run that was recorded as failed.
     /// </summary>
     /// <exception cref="JsonException">It is none of these.</exception>
@@ -72,13 +73,21 @@ public sealed partial class ReliabilityFacts
         }
         else if (json.TryGetProperty("fault", out JsonElement fault) && json.TryGetProperty("where", out JsonElement where) && Text(where) == "real")
         {
-            RealFault row = Entry(Real.Faults, Known(Text(fault)));
-            row.Passed += (long)Number(json, "passed");
-            row.Failed += (long)Number(json, "failed");
-            row.Minutes = Math.Round(row.Minutes + Number(json, "minutes"), 3);
-            foreach (JsonElement checker in json.GetProperty("checkers").EnumerateArray()) { row.Checkers.Add(Text(checker)); }
+            AddRounds(Entry(Real.Faults, Known(Text(fault))), json);
         }
-        else { throw new JsonException("a record has \"fault\" with \"where\":\"real\", or \"total\":\"real\", or \"bug\", or \"cause\""); }
+        else if (json.TryGetProperty("protocol", out JsonElement protocol))
+        {
+            string name = Text(protocol);
+            if (!RealProtocol.Names.Contains(name)) { throw new JsonException($"\"{name}\" is not a known protocol"); }
+            RealProtocol row = Entry(Real.Protocols, name);
+            AddRounds(row, json);
+            row.Operations += (long)Number(json, "operations");
+        }
+        else
+        {
+            throw new JsonException(
+                """a record has "fault" with "where":"real", "total":"real", "protocol", "bug" or "cause" in it""");
+        }
     }
 
     /// <summary>Adds a run of a whole plan of a scenario. A seed that was counted before is not counted again, but named if it fails now.</summary>
@@ -141,6 +150,19 @@ public sealed partial class ReliabilityFacts
     public void AddProbes(IEnumerable<(string Name, long Hits)> probes)
     {
         foreach ((string name, long hits) in probes) { Simulated.Probes[name] = Simulated.Probes.GetValueOrDefault(name) + hits; }
+    }
+
+    private static void AddRounds(RealFault row, JsonElement json)
+    {
+        row.Passed += (long)Number(json, "passed");
+        row.Failed += (long)Number(json, "failed");
+        row.Minutes = Math.Round(row.Minutes + Number(json, "minutes"), 3);
+        if (!json.TryGetProperty("checkers", out JsonElement checkers) || checkers.ValueKind != JsonValueKind.Array)
+        {
+            throw new JsonException("\"checkers\" should be a list");
+        }
+
+        foreach (JsonElement checker in checkers.EnumerateArray()) { row.Checkers.Add(Text(checker)); }
     }
 
     private static string Known(string row) =>
@@ -275,10 +297,24 @@ public sealed class RealFacts
 
     /// <summary>By row of the catalogue.</summary>
     public SortedDictionary<string, RealFault> Faults { get; set; } = new(StringComparer.Ordinal);
+
+    /// <summary>By the protocol's name.</summary>
+    public SortedDictionary<string, RealProtocol> Protocols { get; set; } = new(StringComparer.Ordinal);
+}
+
+/// <summary>What rounds with real processes showed of a protocol.</summary>
+public sealed class RealProtocol : RealFault
+{
+    /// <summary>The protocols that the rounds drive, in the order of the page.</summary>
+    public static IReadOnlyList<string> Names { get; } =
+        ["etcd", "Redis", "Kafka", "S3", "DynamoDB", "AMQP", "SQS", "SNS", "transactions"];
+
+    /// <summary>The operations of its clients that got a response.</summary>
+    public long Operations { get; set; }
 }
 
 /// <summary>What rounds with real processes showed of a fault.</summary>
-public sealed class RealFault
+public class RealFault
 {
     /// <summary>Rounds with it in which every promise held.</summary>
     public long Passed { get; set; }

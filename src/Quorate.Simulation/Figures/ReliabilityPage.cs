@@ -50,6 +50,7 @@ public static class ReliabilityPage
         Line(page, Introduction);
         Totals(page, facts);
         Failed(page, facts.Simulated);
+        Protocols(page, facts.Real);
         RecordedScenarios(page, facts.Simulated);
         Faults(page, facts);
         Planted(page, [.. facts.Planted.Values]);
@@ -84,6 +85,25 @@ public static class ReliabilityPage
             under `failed`, and the tests replay these seeds. Listed runs without a known cause: {Grouped(unexplained)}.
             The list includes failures from repeated and unrecorded sweeps, which the totals omit.
             """);
+    }
+
+    private static void Protocols(StringBuilder page, RealFacts real)
+    {
+        Block(page, """
+            ## Protocols with real processes
+
+            Each run drives all protocols at once, through real client libraries. The checkers are the models of
+            `quorate check`, and *liveness* demands that every member serves the protocol after the faults end.
+
+            | protocol | runs | hours | client operations | checkers |
+            | --- | ---: | ---: | ---: | --- |
+            """);
+        foreach (string name in RealProtocol.Names)
+        {
+            RealProtocol row = real.Protocols.GetValueOrDefault(name) ?? new();
+            string checkers = row.Checkers.Count == 0 ? Dash : string.Join(", ", row.Checkers);
+            Row(page, name, Passed(row.Passed, row.Failed), Hours(row.Minutes * 60), Number(row.Operations), checkers);
+        }
     }
 
     private static void RecordedScenarios(StringBuilder page, SimulatedFacts simulated)

@@ -5,7 +5,7 @@ namespace Quorate.Conformance.Tests.Faults;
 
 /// <summary>
 /// What rounds and tests have shown, for <c>quorate sim report --add</c>: lines at the end of the file that
-/// <c>QUORATE_FAULT_RECORD</c> names, one for each fault that struck, and one for each whole round.
+/// <c>QUORATE_FAULT_RECORD</c> names, one for each fault that struck, each protocol and each whole round.
 /// </summary>
 internal sealed class FaultRecord
 {
@@ -19,6 +19,9 @@ internal sealed class FaultRecord
     /// <summary>Time of all rounds.</summary>
     public TimeSpan Duration { get; private set; }
 
+    /// <summary>False if most rounds proved nothing.</summary>
+    public bool ProvesSomething => _legal + _failed >= _idle;
+
     /// <summary>The run in one line.</summary>
     public string Summary => string.Create(
         CultureInfo.InvariantCulture,
@@ -28,7 +31,7 @@ internal sealed class FaultRecord
     public void Add(FaultRoundResult result)
     {
         Duration += result.Duration;
-        _acknowledged += result.Acknowledged;
+        _acknowledged += result.Operations;
         if (result.Problem is null && result.ProvesNothing is not null)
         {
             _idle++;
@@ -40,8 +43,14 @@ internal sealed class FaultRecord
         _failed += isLegal ? 0 : 1;
         var total = new JsonObject { ["total"] = "real" };
         Finish(total, isLegal, result.Duration);
-        total["operations"] = result.Acknowledged;
-        Write([.. result.Struck.Keys.Select(row => Line(row, isLegal ? result.Checkers : [], isLegal, result.Duration)), total]);
+        total["operations"] = result.Operations;
+        string[] checkers = isLegal ? [.. result.Protocols.SelectMany(static one => one.Checkers).Distinct()] : [];
+        Write(
+        [
+            .. result.Struck.Keys.Select(row => Line(row, checkers, isLegal, result.Duration)),
+            .. result.Protocols.Select(protocol => Line(protocol, result.Duration)),
+            total,
+        ]);
     }
 
     /// <summary>Adds what a test of its own has shown of a fault, once it has passed.</summary>
@@ -63,6 +72,18 @@ internal sealed class FaultRecord
             ["checkers"] = new JsonArray([.. checkers.Order(StringComparer.Ordinal).Select(checker => (JsonNode)checker)]),
         };
         Finish(line, isLegal, duration);
+        return line;
+    }
+
+    private static JsonObject Line(ProtocolResult result, TimeSpan duration)
+    {
+        var line = new JsonObject
+        {
+            ["protocol"] = result.Protocol,
+            ["checkers"] = ListStep.Texts(result.Checkers),
+            ["operations"] = result.Operations,
+        };
+        Finish(line, result.Problems.Length == 0, duration);
         return line;
     }
 

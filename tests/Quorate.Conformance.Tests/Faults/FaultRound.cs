@@ -2,81 +2,75 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Quorate.Checking.Checkers;
 using Xunit.Sdk;
 
 namespace Quorate.Conformance.Tests.Faults;
 
-/// <summary>What a round is made of. The seed decides everything that we decide; threads and the kernel decide the rest.</summary>
+/// <summary>What a round is made of. The seed makes our choices, and threads and the kernel decide the rest.</summary>
 internal sealed record FaultRoundOptions
 {
     public required int Seed { get; init; }
 
     public required ImmutableArray<RealFault> Faults { get; init; }
 
-    /// <summary>How long faults and traffic last, all faults at the same time; null: one fault after the other, as long as that takes.</summary>
+    /// <summary>How long all faults run at the same time. With null, they take turns.</summary>
     public TimeSpan? Traffic { get; init; }
+
+    /// <summary>How often each fault should strike in its turn. Once is demanded.</summary>
+    public int StrikesPerTurn { get; init; } = 2;
+
+    /// <summary>True if, after their turns, all faults run at the same time until two have overlapped.</summary>
+    public bool EndsWithOverlap { get; init; }
 
     /// <summary>A bug of the test's own, which the round must find.</summary>
     public Plant? Plant { get; init; }
 
     public ClusterShape Shape { get; init; } = new();
-
-    /// <summary>etcdctl and python3-etcd3 take part, where they are installed.</summary>
-    public bool WithOtherClients { get; init; } = true;
 }
 
 /// <summary>What came of a round.</summary>
 internal sealed record FaultRoundResult
 {
-    /// <summary>What is wrong; null if nothing.</summary>
+    /// <summary>What is wrong, or null.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>Why the round proves nothing though nothing is wrong; null if it proves something.</summary>
+    /// <summary>Why the round proves nothing although nothing is wrong, or null.</summary>
     public string? ProvesNothing { get; init; }
 
-    /// <summary>Checkers that were passed.</summary>
-    public required ImmutableArray<string> Checkers { get; init; }
+    /// <summary>The verdicts by protocol. There are none if the cluster did not start.</summary>
+    public required ProtocolResult[] Protocols { get; init; }
 
     /// <summary>The round in one line.</summary>
     public required string Line { get; init; }
 
-    /// <summary>Answers that clients got.</summary>
-    public required int Acknowledged { get; init; }
-
-    /// <summary>Rows of the catalogue whose faults had an effect, and how often.</summary>
+    /// <summary>The rows of the catalogue whose faults had an effect, and how often.</summary>
     public required ImmutableSortedDictionary<string, int> Struck { get; init; }
 
-    /// <summary>From the first start to the verdict.</summary>
+    /// <summary>The time from the first start to the last read.</summary>
     public required TimeSpan Duration { get; init; }
+
+    /// <summary>The operations of all protocols that got a response.</summary>
+    public int Operations => Protocols.Sum(static protocol => protocol.Operations);
 }
 
-/// <summary>One round: a new cluster, traffic under faults, all mended, progress demanded, and the verdict on what clients saw.</summary>
+/// <summary>Starts a cluster, runs clients under faults, heals it, demands progress, and checks the histories.</summary>
 internal sealed class FaultRound : IDisposable
 {
-    /// <summary>What the names of our directories begin with; our process id follows.</summary>
+    /// <summary>What the names of our directories begin with. Our process ID follows.</summary>
     public const string DirectoryPrefix = "quorate-faults-";
 
-    // Below both, clients saw too little of the faults. Several faults at once on a machine busy with other tests gave one a second.
-    private const double LeastAnswersPerSecond = 0.5;
-    private const int LeastAnswersPerFault = 10;
-    private const int StrikesInSequence = 2;
-    private const int MostTriesInSequence = 6;
-    private const double PaceInSequence = 0.4;
-
-    private static readonly TimeSpan CallPatience = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan MeanPause = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan MeanPauseOfPrograms = TimeSpan.FromMilliseconds(300);
-
-    // For whoever wants to see a history that is legal.
-    private static readonly bool IsKept = Environment.GetEnvironmentVariable("QUORATE_FAULT_KEEP") is { Length: > 0 };
+    // Below this rate, clients have seen too little of overlapping faults.
+    private const double MinStepsPerSecond = 0.5;
+    private const int MaxTriesForFurtherStrikes = 6;
+    private const double PaceInTurn = 0.4;
 
     private readonly FaultRoundOptions _options;
-    private readonly string _directory = Directory.CreateTempSubdirectory($"{DirectoryPrefix}{Environment.ProcessId}-").FullName;
+    private readonly string _directory =
+        Directory.CreateTempSubdirectory($"{DirectoryPrefix}{Environment.ProcessId}-").FullName;
+
     private readonly Journal _journal;
-    private readonly RegisterWorkload _registers;
-    private readonly StoreWorkload _store = new();
-    private readonly List<string> _passed = [];
+    private readonly List<string> _problems = [];
+    private RoundClients? _clients;
     private string? _idle;
 
     private FaultRound(FaultRoundOptions options)
@@ -85,172 +79,23 @@ internal sealed class FaultRound : IDisposable
         var about = new JsonObject
         {
             ["seed"] = options.Seed,
-            ["nodes"] = options.Shape.Members,
+            ["cluster"] = options.Shape.ToString(),
             ["faults"] = new JsonArray([.. options.Faults.Select(fault => (JsonNode)fault.ToString())]),
         };
         _journal = new Journal(_directory, about);
-        _registers = new RegisterWorkload(_journal);
     }
 
     public static async Task<FaultRoundResult> RunAsync(FaultRoundOptions options)
     {
         using var round = new FaultRound(options);
-        string? problem;
-        try
+        await round.NoteFailureAsync(round.RunAsync);
+        FaultRoundResult result = round.Judge();
+        if ((result.Problem is null || options.Plant is not null) && FaultTests.Variable("KEEP") is null)
         {
-            problem = await round.RunAsync();
-        }
-        catch (Exception e) when (e is not SkipException)
-        {
-            problem = e.ToString(); // A tool or a start that failed; the next round of a long run may go on.
+            Directory.Delete(round._directory, recursive: true);
         }
 
-        round._journal.Dispose(); // The last lines are on their way to the file.
-        string[] found = [.. new[] { problem, round.Judge(round._journal.Registers), round.Judge(round._journal.Store) }.OfType<string>()];
-        problem = found.Length == 0 ? null : string.Join('\n', found);
-        FaultRoundResult result = round.Result(problem);
-        if ((problem is null || options.Plant is not null) && !IsKept) { Directory.Delete(round._directory, recursive: true); }
         return result;
-    }
-
-    public void Dispose() => _journal.Dispose();
-
-    private async Task<string?> RunAsync()
-    {
-        FaultNeeds needs = _options.Faults.Aggregate(FaultNeeds.None, (all, one) => all | one.Needs);
-        using var lab = new NetworkLab(_options.Shape.Members, _options.Seed);
-        using var cluster = new FaultCluster(lab, _directory, needs, Settings(_options.Seed), _options.Shape);
-        string? problem = null;
-        try
-        {
-            problem = await RunAsync(cluster);
-        }
-        catch (LivenessException e)
-        {
-            problem = e.Message;
-        }
-        catch (Exception e)
-        {
-            problem = e.ToString();
-        }
-
-        problem ??= cluster.Complaints.IsEmpty ? null : string.Join('\n', cluster.Complaints);
-        if (problem is not null) { cluster.SaveLogs(_directory); }
-        return problem;
-    }
-
-    private async Task<string?> RunAsync(FaultCluster cluster)
-    {
-        await cluster.PrepareAsync();
-        var random = new Random(_options.Seed);
-        using var stopClients = new CancellationTokenSource();
-        using var stopFaults = new CancellationTokenSource();
-        Task clients = Task.WhenAll(StartClients(cluster, random, stopClients.Token));
-        FaultScene[] scenes =
-        [
-            .. _options.Faults.Select(fault => new FaultScene(fault.Row, cluster, _journal, new Random(random.Next()), stopFaults.Token)),
-        ];
-        Task faults = _options.Traffic is null
-            ? Task.Run(() => RunInTurnAsync(scenes))
-            : Task.WhenAll(_options.Faults.Zip(scenes, (fault, scene) => Task.Run(() => RepeatAsync(fault, scene))));
-
-        try
-        {
-            int before = _journal.Acknowledged;
-            long since = _journal.Clock.Micros;
-            await Task.WhenAny(RealTime.PassAsync(_options.Traffic ?? Timeout.InfiniteTimeSpan, stopFaults.Token), faults, clients);
-            await stopFaults.CancelAsync();
-            await faults;
-            _idle ??= Idle(_journal.Acknowledged - before, TimeSpan.FromMicroseconds(_journal.Clock.Micros - since));
-            _journal.Fault("heal", "all");
-            await Liveness.DemandAsync(cluster, _journal);
-        }
-        finally
-        {
-            // Nothing outlives the round, or it would talk to the next one's servers.
-            await stopFaults.CancelAsync();
-            await stopClients.CancelAsync();
-            await clients;
-            await faults.ContinueWith(_ => { }, TaskScheduler.Default);
-        }
-
-        await Liveness.DemandAgreementAsync(cluster.Servers);
-        _passed.Add("liveness");
-
-        using var last = new RecordedClient(new GrpcStoreClient(cluster.Endpoints, Liveness.Bound), _journal);
-        foreach (string key in _registers.Keys)
-        {
-            if (!await _registers.ReadAsync(last, key)) { return $"the last read of {key} failed"; }
-        }
-
-        return null;
-    }
-
-    // Half of our own clients know one server only: cut off with it, they must not be told what is old.
-    private IEnumerable<Task> StartClients(FaultCluster cluster, Random random, CancellationToken stop)
-    {
-        Uri[] all = [.. cluster.Endpoints];
-        for (int i = 0; i < all.Length; i++)
-        {
-            Uri one = all[i];
-            yield return Client(own => new GrpcStoreClient([one], CallPatience), _registers.StepAsync, MeanPause);
-            yield return Client(own => new GrpcStoreClient(Shuffled(all, own), CallPatience), _registers.StepAsync, MeanPause);
-            yield return Client(own => new GrpcStoreClient(own.Next(2) == 0 ? [one] : Shuffled(all, own), CallPatience), _store.StepAsync, MeanPause);
-        }
-
-        if (!_options.WithOtherClients) { yield break; }
-        if (PythonStoreClient.Unavailable is null)
-        {
-            yield return Client(own => new PythonStoreClient(all[own.Next(all.Length)]), _registers.StepAsync, MeanPauseOfPrograms / 10);
-        }
-
-        if (EtcdctlStoreClient.Unavailable is null)
-        {
-            yield return Client(own => new EtcdctlStoreClient(Shuffled(all, own)), _registers.StepAsync, MeanPauseOfPrograms);
-        }
-
-        Task Client(Func<Random, IStoreClient> connect, Func<RecordedClient, Random, Task> step, TimeSpan pause)
-        {
-            var own = new Random(random.Next());
-            Func<IStoreClient, IStoreClient> wrap = _options.Plant?.Wrap ?? (client => client);
-            return Task.Run(() => RecordedClient.RunAsync(_journal, () => wrap(connect(own)), step, own, pause, stop), CancellationToken.None);
-        }
-    }
-
-    private static async Task RepeatAsync(RealFault fault, FaultScene scene)
-    {
-        while (!scene.Stop.IsCancellationRequested) { await fault.RunAsync(scene); }
-    }
-
-    // Each until it has struck twice, and until clients are answered again.
-    private async Task RunInTurnAsync(FaultScene[] scenes)
-    {
-        foreach ((RealFault fault, FaultScene scene) in _options.Faults.Zip(scenes))
-        {
-            int before = _journal.Acknowledged;
-            for (int i = 0; i < MostTriesInSequence && _journal.Strikes.CountOf(fault.Row) < StrikesInSequence; i++)
-            {
-                await fault.RunAsync(scene with { Pace = PaceInSequence });
-            }
-
-            for (var watch = Stopwatch.StartNew(); _journal.Acknowledged < before + LeastAnswersPerFault; await RealTime.PassAsync(20))
-            {
-                if (watch.Elapsed < Liveness.Bound) { continue; }
-                throw new LivenessException($"{fault}: {_journal.Acknowledged - before} answers in {watch.Elapsed.TotalSeconds:F0} s after it");
-            }
-
-            if (_journal.Strikes.CountOf(fault.Row) == 0) { _idle ??= $"{fault} had no effect that anybody saw"; }
-        }
-
-        if (_options.Plant?.RunAsync is { } plant) { await plant(scenes[0]); }
-    }
-
-    // One fault after another waits for answers after each, however slow the machine is; a rate would fail where CI is busy.
-    private string? Idle(int acknowledged, TimeSpan time)
-    {
-        int least = _options.Traffic is null ? LeastAnswersPerFault : Math.Max(LeastAnswersPerFault, (int)(LeastAnswersPerSecond * time.TotalSeconds));
-        if (acknowledged < least) { return $"{acknowledged} answers in {time.TotalSeconds:F0} s of faults, and {least} is the least"; }
-        return _journal.Strikes.Count().IsEmpty ? "no fault had an effect that anybody saw" : null;
     }
 
     /// <summary>Small tables and segments, so that flushes, compactions and snapshots happen within seconds.</summary>
@@ -262,40 +107,153 @@ internal sealed class FaultRound : IDisposable
         return ["--mem-table-bytes", words[0], "--wal-segment-bytes", words[1], "--snapshot-count", words[2]];
     }
 
-    private static Uri[] Shuffled(Uri[] endpoints, Random random)
+    public void Dispose()
     {
-        Uri[] order = [.. endpoints];
-        random.Shuffle(order);
-        return order;
+        _journal.Dispose();
+        _clients?.Dispose();
     }
 
-    private string? Judge(Recorder recorder)
+    // A failed tool or start fails this round only, so that a long run continues.
+    private async Task NoteFailureAsync(Func<Task> work)
     {
-        string? problem = recorder.Judge();
-        if (problem is null) { _passed.Add(recorder.Model); }
-        return problem;
+        try
+        {
+            await work();
+        }
+        catch (Exception e) when (e is not SkipException)
+        {
+            _problems.Add(e is LivenessException ? e.Message : e.ToString());
+        }
     }
 
-    private FaultRoundResult Result(string? problem)
+    private async Task RunAsync()
     {
-        Recorder store = _journal.Store;
+        FaultNeeds needs = _options.Faults.Aggregate(FaultNeeds.None, (all, one) => all | one.Needs);
+        using var lab = new NetworkLab(_options.Shape.Members, _options.Seed);
+        using var cluster = new FaultCluster(lab, _directory, needs, Settings(_options.Seed), _options.Shape);
+        RoundClients clients = _clients = new RoundClients(cluster, _journal);
+        await NoteFailureAsync(async () =>
+        {
+            await cluster.PrepareAsync();
+            await clients.PrepareAsync();
+            await RunTrafficAsync(cluster, clients);
+            await clients.ProbeAsync(clients.Scene.Members);
+            if (_options.Plant is { } plant) { await plant.RunAsync(clients); }
+            await clients.ReadEverythingAsync();
+        });
+        _problems.AddRange(cluster.Complaints);
+        cluster.SaveLogs(_directory);
+    }
+
+    private async Task RunTrafficAsync(FaultCluster cluster, RoundClients clients)
+    {
+        var random = new Random(_options.Seed);
+        using var stop = new CancellationTokenSource();
+        Task running = clients.RunAsync(random, stop.Token);
+        try
+        {
+            await clients.DemandProgressAsync("before any fault");
+            (RealFault, FaultScene)[] faults =
+            [
+                .. _options.Faults.Select(fault =>
+                    (fault, new FaultScene(fault.Row, cluster, _journal, clients, new(random.Next()), default))),
+            ];
+            await (_options.Traffic is { } time ? RunForAsync(time, faults, clients) : RunInTurnAsync(faults, clients));
+            _journal.Fault("heal", "all");
+            await Liveness.DemandReadinessAsync(cluster);
+            await clients.DemandProgressAsync("after the faults");
+        }
+        finally
+        {
+            // No client may outlive the round, or it would talk to the servers of the next.
+            await stop.CancelAsync();
+            await running;
+        }
+    }
+
+    private async Task RunForAsync(TimeSpan time, (RealFault, FaultScene)[] faults, RoundClients clients)
+    {
+        int before = clients.Progress;
+        await RunTogetherAsync(faults, time, static () => false);
+        int steps = clients.Progress - before;
+        _idle = steps < MinStepsPerSecond * time.TotalSeconds ? $"clients were served only {steps} times"
+            : _journal.Strikes.Count().IsEmpty ? "no fault had a visible effect"
+            : null;
+    }
+
+    // Everything here waits for a state, so that a slow machine only makes it take longer.
+    private async Task RunInTurnAsync((RealFault Fault, FaultScene Scene)[] faults, RoundClients clients)
+    {
+        faults = [.. faults.Select(static one => (one.Fault, one.Scene with { Pace = PaceInTurn }))];
+        foreach ((RealFault fault, FaultScene scene) in faults)
+        {
+            var watch = Stopwatch.StartNew();
+            for (int tries = 0; _journal.Strikes.CountOf(fault.Row) is var strikes && (strikes == 0
+                ? watch.Elapsed < Liveness.Bound
+                : strikes < _options.StrikesPerTurn && tries < MaxTriesForFurtherStrikes); tries++)
+            {
+                await fault.RunAsync(scene);
+            }
+
+            await Liveness.DemandReadinessAsync(scene.Cluster);
+            await clients.DemandProgressAsync($"after {fault}");
+            if (_journal.Strikes.CountOf(fault.Row) == 0) { _idle ??= $"{fault} had no visible effect"; }
+        }
+
+        if (!_options.EndsWithOverlap) { return; }
+        await RunTogetherAsync(faults, Liveness.Bound, HaveOverlapped);
+        if (!HaveOverlapped()) { _idle ??= "no two faults overlapped"; }
+
+        bool HaveOverlapped() => _journal.Strikes.Count().ContainsKey(Strikes.Several);
+    }
+
+    private static async Task RunTogetherAsync(
+        (RealFault Fault, FaultScene Scene)[] faults, TimeSpan time, Func<bool> isEnough)
+    {
+        using var stop = new CancellationTokenSource(time);
+        await Task.WhenAll(faults.Select(one => Task.Run(async () =>
+        {
+            try
+            {
+                while (!stop.IsCancellationRequested && !isEnough())
+                {
+                    await one.Fault.RunAsync(one.Scene with { Stop = stop.Token });
+                }
+            }
+            finally
+            {
+                await stop.CancelAsync();
+            }
+        })));
+    }
+
+    private FaultRoundResult Judge()
+    {
         var duration = TimeSpan.FromMicroseconds(_journal.Clock.Micros);
-        int acknowledged = _journal.Acknowledged;
+        _journal.Dispose(); // This writes the last lines.
+        ProtocolResult[] protocols = _clients?.Judge() ?? [];
+        string[] problems = [.. _problems, .. protocols.SelectMany(static protocol => protocol.Problems)];
         ImmutableSortedDictionary<string, int> struck = _journal.Strikes.Count();
-        string verdict = problem is not null ? $"FAILED, histories and logs are in {_directory}"
+        string verdict = problems.Length > 0 ? $"FAILED, histories and logs are in {_directory}"
             : _idle is not null ? $"PROVES NOTHING: {_idle}"
-            : $"legal ({string.Join(", ", _passed)})";
+            : "legal";
+        string[] parts =
+        [
+            $"seed {_options.Seed}: {string.Join(" + ", _options.Faults)}",
+            $"{_options.Shape}",
+            $"{(int)duration.TotalSeconds} s",
+            $"operations: {string.Join(", ", protocols.Select(static one => $"{one.Protocol} {one.Operations}"))}",
+            $"struck: {string.Join(", ", struck.Select(static row => $"{row.Key} {row.Value}"))}",
+            verdict,
+        ];
         return new FaultRoundResult
         {
-            Problem = problem,
-            Checkers = [.. _passed],
-            Acknowledged = acknowledged,
-            Struck = struck,
+            Problem = problems.Length == 0 ? null : string.Join('\n', problems),
             ProvesNothing = _idle,
+            Protocols = [.. protocols.Select(one => one with { Problems = [.. one.Problems, .. _problems] })],
+            Struck = struck,
             Duration = duration,
-            Line = string.Create(
-                CultureInfo.InvariantCulture,
-                $"seed {_options.Seed}: {string.Join(" + ", _options.Faults)}; {_options.Shape.Members} nodes, {duration.TotalSeconds:F0} s, {acknowledged} ok, {store.Count(HistoryEventType.Info)} unknown, {store.Count(HistoryEventType.Fail)} failed; struck: {string.Join(", ", struck.Select(row => $"{row.Key} {row.Value}"))}: {verdict}"),
+            Line = string.Join("; ", parts),
         };
     }
 }

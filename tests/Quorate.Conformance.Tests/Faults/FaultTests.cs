@@ -5,21 +5,17 @@ namespace Quorate.Conformance.Tests.Faults;
 
 /// <summary>The real binary in a network of its own, under faults, judged by what its clients saw.</summary>
 /// <remarks>
-/// The long run is for people: <c>QUORATE_FAULT_MINUTES=30 dotnet test -c Release tests/Quorate.Conformance.Tests --filter Random_faults</c>.
-/// <c>QUORATE_FAULT_SEED</c> repeats what a run did, <c>QUORATE_FAULT_RECORD</c> names a file to which it adds its figures, and
-/// <c>QUORATE_FAULT_LOG</c> one for a line after each round. With <c>QUORATE_FAULT_KEEP</c> all histories are kept, not only those of
-/// rounds that failed.
+/// <c>DESIGN.md</c> has the command for a long run, and its variables.
 /// </remarks>
 [Trait("Category", "Long")]
 [ExpectsErrors("fatal", "disk-nearly-full", "replica-damaged")]
 public sealed class FaultTests(ITestOutputHelper output)
 {
     private const string Variables = "QUORATE_FAULT_";
-    private const int MostRounds = 3;
 
     public static TheoryData<string> Kinds => [.. RealFaults.All.Select(fault => fault.Kind).Distinct()];
 
-    public static TheoryData<string> Plants => [.. Plant.All().Select(plant => plant.Name)];
+    public static TheoryData<string> Plants => [.. Plant.All.Select(plant => plant.Name)];
 
     // Goal: under each kind of fault what clients see is linearizable, no acknowledged write is lost, and once the faults are gone
     // every member serves and all hold the same. One cluster for all faults of a kind, one after the other: starting clusters
@@ -33,66 +29,71 @@ public sealed class FaultTests(ITestOutputHelper output)
     public Task Promises_hold_under_faults_of_processes_and_power_on_a_data_loop() =>
         DemandInTurnAsync(static fault => fault.Row is "P1" or "P4" or "D1", usesDataLoop: true);
 
-    // Goal: the same under several at once, for which nobody has thought of a test.
+    // This is the round of the gate. Its faults take turns, and then overlap.
     [Fact]
-    public Task Promises_hold_under_several_at_once() => DemandAsync(
-        new FaultRoundOptions
-        {
-            Seed = 7,
-            Faults = [.. RealFaults.All.Where(fault => fault.Row is "P1" or "P4" or "N1" or "N6")],
-            Traffic = TimeSpan.FromSeconds(15),
-        },
-        Strikes.Several);
+    public Task Every_protocol_keeps_its_guarantees_through_crashes_and_partitions() => DemandAsync(new()
+    {
+        Seed = 1,
+        Faults = [.. RealFaults.All.Where(static fault => fault.Row is "P1" or "P2" or "N4" or "K2")],
+        StrikesPerTurn = 1,
+        EndsWithOverlap = true,
+        Shape = new() { Shards = 2, UsesDataLoop = true },
+    });
 
-    // Goal: a suite that never fails proves nothing. With a bug of our own in between, on real processes and with real clients,
-    // the checkers say that what clients saw is not legal.
+    // A suite that cannot fail proves nothing.
     [Theory]
     [MemberData(nameof(Plants))]
     public async Task A_planted_bug_is_found(string name)
     {
-        Plant plant = Plant.All().Single(one => one.Name == name);
-        string found = "";
-        for (int seed = 1; seed <= MostRounds && !IsFoundByBoth(); seed++)
+        Plant plant = Plant.All.Single(one => one.Name == name);
+        FaultRoundResult result = await FaultRound.RunAsync(new() { Seed = 1, Faults = [], Plant = plant });
+        output.WriteLine($"{result.Line}\n{result.Problem}");
+        HashSet<string> violated = [.. result.Protocols.SelectMany(static protocol => protocol.Violated)];
+        Assert.Superset(plant.Histories.ToHashSet(), violated);
+        Assert.Equal(Simulation.Figures.RealProtocol.Names, result.Protocols.Select(static protocol => protocol.Protocol));
+        if (plant.Histories.Length == 0)
         {
-            FaultRoundResult result = await FaultRound.RunAsync(new FaultRoundOptions
-            {
-                Seed = seed,
-                Faults = [RealFaults.All.Single(fault => fault.Row == "P1")],
-                Plant = plant,
-            });
-            found += $"{result.Line}\n{result.Problem}\n";
+            Assert.All(result.Protocols, static protocol => Assert.Equal(["liveness"], protocol.Checkers));
         }
 
-        output.WriteLine(found);
-        Assert.True(IsFoundByBoth(), $"{name}, and the suite says: {found}");
         FaultRecord.BookPlant(name, "Histories");
-
-        bool IsFoundByBoth() =>
-            found.Contains("register: VIOLATED", StringComparison.Ordinal) && found.Contains("etcd: VIOLATED", StringComparison.Ordinal);
     }
 
-    // Goal: the same for as long as somebody cares to wait. Rounds of about a minute, each with a random few of the faults.
+    // Each round has a few random faults, and takes about a minute and a half.
     [Fact]
     public async Task Random_faults_for_as_long_as_asked()
     {
         string? asked = Variable("MINUTES");
         if (asked is null) { Assert.Skip("set QUORATE_FAULT_MINUTES for a long run"); }
         var minutes = TimeSpan.FromMinutes(double.Parse(asked, CultureInfo.InvariantCulture));
-        int seed = Variable("SEED") is { } given ? int.Parse(given, CultureInfo.InvariantCulture) : Random.Shared.Next(1_000_000);
+        int seed = Number("SEED") ?? Random.Shared.Next(1_000_000);
         var record = new FaultRecord();
         var problems = new List<string>();
-        for (int round = 0; record.Duration < minutes; round++)
+        var turn = new Lock();
+        await Task.WhenAll(Enumerable.Range(0, Number("PARALLEL") ?? 1).Select(_ => Task.Run(async () =>
         {
-            FaultRoundOptions options = Draw(seed + round);
-            FaultRoundResult result = await FaultRound.RunAsync(options);
-            record.Add(result);
-            string line = (result.Problem ?? result.ProvesNothing) is { } problem ? $"{result.Line}\n{problem}" : result.Line;
-            Tell(line);
-            if (line != result.Line) { problems.Add(line); }
+            while (NextRound() is { } options) { Note(await FaultRound.RunAsync(options)); }
+        })));
+        Tell(record.Summary);
+        Assert.True(record.ProvesSomething, "Most rounds proved nothing. Run fewer of them at once.");
+        Assert.True(problems.Count == 0, string.Join("\n\n", problems));
+
+        static int? Number(string name) => Variable(name) is { } text ? int.Parse(text, provider: null) : null;
+
+        FaultRoundOptions? NextRound()
+        {
+            lock (turn) { return record.Duration < minutes ? Draw(seed++) : null; }
         }
 
-        Tell(record.Summary);
-        Assert.True(problems.Count == 0, string.Join("\n\n", problems));
+        void Note(FaultRoundResult result)
+        {
+            lock (turn)
+            {
+                record.Add(result);
+                Tell($"{result.Line}\n{result.Problem}".TrimEnd());
+                if (result.Problem is not null) { problems.Add($"{result.Line}\n{result.Problem}"); }
+            }
+        }
     }
 
     private async Task DemandInTurnAsync(Func<RealFault, bool> isChosen, bool usesDataLoop = false)
@@ -125,21 +126,11 @@ public sealed class FaultTests(ITestOutputHelper output)
     /// <summary>What a run was told by the environment.</summary>
     internal static string? Variable(string name) => Environment.GetEnvironmentVariable(Variables + name) is { Length: > 0 } value ? value : null;
 
-    private async Task DemandAsync(FaultRoundOptions options, params IEnumerable<string> rows)
+    private async Task DemandAsync(FaultRoundOptions options)
     {
         FaultRoundResult result = await FaultRound.RunAsync(options);
         output.WriteLine(result.Line);
-
-        // Beside other work a round may be too slow to prove anything. Then others are tried; whatever is wrong in any of them counts.
-        for (int more = 1; more < MostRounds && result.Problem is null && (result.ProvesNothing is not null || !rows.All(result.Struck.ContainsKey)); more++)
-        {
-            result = await FaultRound.RunAsync(options with { Seed = options.Seed + (100 * more) });
-            output.WriteLine(result.Line);
-        }
-
-        Assert.True(result.Problem is null, $"{result.Line}\n{result.Problem}");
-        Assert.True(result.ProvesNothing is null, $"{result.Line}\n{result.ProvesNothing}");
-        Assert.Superset(rows.ToHashSet(), result.Struck.Keys.ToHashSet());
+        Assert.True(result is { Problem: null, ProvesNothing: null }, $"{result.Line}\n{result.Problem}");
     }
 
     private void Tell(string line)

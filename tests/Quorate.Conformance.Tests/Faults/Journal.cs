@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Quorate.Checking.Checkers;
@@ -14,19 +15,21 @@ internal sealed class RunClock
     public long Micros => Stopwatch.GetElapsedTime(Begin).Ticks / TimeSpan.TicksPerMicrosecond;
 }
 
-/// <summary>
-/// The two histories of a run: all that was asked of the store, and of that the part which treats keys as registers. Any thread.
-/// </summary>
+/// <summary>The histories of a run, with their clock and their process numbers. Thread-safe.</summary>
 internal sealed class Journal : IDisposable
 {
+    private readonly string _directory;
+    private readonly JsonObject _about;
+    private readonly ConcurrentQueue<Recorder> _histories = [];
     private int _processes;
 
-    /// <summary>Begins both files.</summary>
+    /// <summary>Begins the two histories of etcd's clients.</summary>
     public Journal(string directory, JsonObject about)
     {
+        (_directory, _about) = (directory, about);
         Strikes = new Strikes(Clock);
-        Store = new Recorder(Path.Combine(directory, "etcd.jsonl"), "etcd", about, Clock);
-        Registers = new Recorder(Path.Combine(directory, "register.jsonl"), "register", about, Clock);
+        Store = Open("etcd", "etcd");
+        Registers = Open("register", "register");
     }
 
     public RunClock Clock { get; } = new();
@@ -40,22 +43,28 @@ internal sealed class Journal : IDisposable
     /// <summary>Which faults had an effect.</summary>
     public Strikes Strikes { get; }
 
-    /// <summary>Answers to clients so far.</summary>
+    /// <summary>The responses to etcd's clients so far.</summary>
     public int Acknowledged => Store.Count(HistoryEventType.Ok);
 
     /// <summary>A number for a client that begins, or goes on after an unknown outcome.</summary>
     public int NewProcess() => Interlocked.Increment(ref _processes) - 1;
 
+    /// <summary>Begins a further history.</summary>
+    public Recorder Open(string name, string model)
+    {
+        var history = new Recorder(Path.Combine(_directory, name + ".jsonl"), model, _about, Clock);
+        _histories.Enqueue(history);
+        return history;
+    }
+
     /// <summary>A fault begins or ends.</summary>
     public void Fault(string what, string detail)
     {
-        Store.Write(-1, HistoryEventType.Info, what, value: detail);
-        Registers.Write(-1, HistoryEventType.Info, what, value: detail);
+        foreach (Recorder history in _histories) { history.Write(-1, HistoryEventType.Info, what, value: detail); }
     }
 
     public void Dispose()
     {
-        Store.Dispose();
-        Registers.Dispose();
+        foreach (Recorder history in _histories) { history.Dispose(); }
     }
 }

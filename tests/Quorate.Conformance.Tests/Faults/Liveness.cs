@@ -12,39 +12,49 @@ internal static class Liveness
     /// <summary>Time that each member has to serve.</summary>
     public static readonly TimeSpan Bound = Eventually.Deadline;
 
-    /// <summary>Demands that every member takes a write and a linearizable read.</summary>
+    /// <summary>Demands that every member runs and has said that it is ready.</summary>
     /// <exception cref="LivenessException">One does not, within <see cref="Bound"/>.</exception>
-    public static async Task DemandAsync(FaultCluster cluster, Journal journal)
+    public static async Task DemandReadinessAsync(FaultCluster cluster)
     {
-        var watch = Stopwatch.StartNew();
-        for (int node = 0; node < cluster.Servers.Length; node++)
+        for (int node = 0; node < cluster.Shape.Members; node++)
         {
-            // One that was told to end a moment ago may serve for a moment more.
-            await cluster.WaitUntilServingAsync(node, Bound - watch.Elapsed, CancellationToken.None);
+            if (await cluster.WaitUntilServingAsync(node, Bound, CancellationToken.None)) { continue; }
+            throw new LivenessException($"n{node} is not ready {Bound.TotalSeconds} s after the faults have ended.");
         }
-
-        await DemandAsync(cluster.Servers, journal, watch);
     }
 
-    /// <summary>The same of servers that nobody starts again.</summary>
-    public static Task DemandAsync(IEnumerable<ServerProcess> servers, Journal journal) => DemandAsync(servers, journal, Stopwatch.StartNew());
+    /// <summary>Demands that every member takes a write and a linearizable read.</summary>
+    /// <exception cref="LivenessException">One does not, within <see cref="Bound"/>.</exception>
+    public static Task DemandAsync(IEnumerable<ServerProcess> servers, Journal journal)
+    {
+        var watch = Stopwatch.StartNew();
+        return Task.WhenAll(servers.Select(server => DemandAsync(server, journal, watch)));
+    }
 
     /// <summary>Demands that all members hold the same keys, values and revisions.</summary>
     /// <exception cref="LivenessException">Two do not.</exception>
-    public static async Task DemandAgreementAsync(IReadOnlyList<ServerProcess> servers)
+    public static Task DemandAgreementAsync(IReadOnlyList<ServerProcess> servers) =>
+        DemandAgreementAsync(servers, node => new RpcClient([servers[node].Endpoint]));
+
+    /// <inheritdoc cref="DemandAgreementAsync(IReadOnlyList{ServerProcess})"/>
+    public static Task DemandAgreementAsync(FaultCluster cluster) => DemandAgreementAsync(
+        [.. cluster.Servers.Take(cluster.Shape.Members)],
+        node => cluster.Connect([cluster.AddressOf(node, ServedProtocol.Etcd)]));
+
+    private static async Task DemandAgreementAsync(IReadOnlyList<ServerProcess> servers, Func<int, RpcClient> connect)
     {
         long revision = 0;
         RangeResponse? first = null;
-        foreach (ServerProcess server in servers)
+        foreach ((int node, ServerProcess server) in servers.Index())
         {
             // The linearizable read makes the member catch up; the serializable one is answered from what it holds itself.
-            RangeResponse now = await AllAsync(server, 0, isSerializable: false);
+            RangeResponse now = await AllAsync(server, connect(node), 0, isSerializable: false);
             revision = Math.Max(revision, now.Header.Revision);
         }
 
-        foreach (ServerProcess server in servers)
+        foreach ((int node, ServerProcess server) in servers.Index())
         {
-            RangeResponse own = await AllAsync(server, revision, isSerializable: true);
+            RangeResponse own = await AllAsync(server, connect(node), revision, isSerializable: true);
             first ??= own;
             if (!own.Kvs.Equals(first.Kvs) || own.Header.Revision != first.Header.Revision)
             {
@@ -54,9 +64,6 @@ internal static class Liveness
             }
         }
     }
-
-    private static Task DemandAsync(IEnumerable<ServerProcess> servers, Journal journal, Stopwatch watch) =>
-        Task.WhenAll(servers.Select(server => DemandAsync(server, journal, watch)));
 
     private static async Task DemandAsync(ServerProcess server, Journal journal, Stopwatch watch)
     {
@@ -72,9 +79,10 @@ internal static class Liveness
         throw new LivenessException($"{server.Name} does not serve {Bound.TotalSeconds} s after all was mended:\n{server.Log}");
     }
 
-    private static async Task<RangeResponse> AllAsync(ServerProcess server, long revision, bool isSerializable)
+    private static async Task<RangeResponse> AllAsync(
+        ServerProcess server, RpcClient connection, long revision, bool isSerializable)
     {
-        using var client = new RpcClient([server.Endpoint]);
+        using RpcClient client = connection;
         var everything = new RangeRequest
         {
             Key = ByteString.CopyFrom(0),

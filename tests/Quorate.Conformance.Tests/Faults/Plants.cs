@@ -1,48 +1,53 @@
-using Google.Protobuf;
-using Quorate.FrontDoors.Etcd.Protos;
-
 namespace Quorate.Conformance.Tests.Faults;
 
 /// <summary>A bug that a test plants, to see whether the suite finds it.</summary>
+/// <remarks>
+/// It acts on one last probe of each protocol, with new keys. Nothing writes after that, so the final reads must show
+/// it, however slow the machine is.
+/// </remarks>
 /// <param name="Name">What it is.</param>
-/// <param name="Wrap">Stands between every client and the servers; null if it is not there.</param>
-/// <param name="RunAsync">Is done to the servers; null if nothing is.</param>
-internal sealed record Plant(string Name, Func<IStoreClient, IStoreClient>? Wrap = null, Func<FaultScene, Task>? RunAsync = null)
+/// <param name="RunAsync">Runs the probe with the bug.</param>
+/// <param name="Histories">The histories whose models must find it, or none if all must.</param>
+internal sealed record Plant(string Name, Func<RoundClients, Task> RunAsync, params string[] Histories)
 {
-    /// <summary>All of them. Each is a new one, since they count.</summary>
-    public static Plant[] All()
+    public static readonly Plant[] All =
+    [
+        new("a write is acknowledged and not done", static clients => ProbeAsync(clients, PlantedBug.Misdirects)),
+        new(
+            "a write is applied twice", static clients => ProbeAsync(clients, PlantedBug.Repeats),
+            "etcd", "redis-lists", "redis-queues", "kafka-log", "dynamodb", "amqp-work", "amqp-archive", "sqs", "sns",
+            "transactions"),
+        new(
+            "a read is answered with what was true before",
+            static clients => ProbeAsync(clients, PlantedBug.ReadsStale), "etcd", "register"),
+        new("all disks go back to what they held a while ago", OldDisksAsync),
+    ];
+
+    private static async Task ProbeAsync(RoundClients clients, PlantedBug bug)
     {
-        var forgetful = new Counter();
-        var stale = new Counter();
-        return
-        [
-            new("a write is acknowledged and not done", client => new ForgetfulClient(client, forgetful)),
-            new("a read is answered with what was true before", client => new StaleClient(client, stale)),
-            new("all disks go back to what they held a while ago", RunAsync: OldDisksAsync),
-        ];
+        clients.Scene.UseNewKeys();
+        clients.Scene.Bug = bug;
+        await clients.ProbeAsync(0);
+        clients.Scene.Bug = PlantedBug.None;
     }
 
-    // What a power cut of all nodes would leave of a cluster that acknowledges before it syncs.
-    private static async Task OldDisksAsync(FaultScene scene)
+    // This is what a power failure would leave of a cluster that acknowledges writes before it flushes them.
+    private static async Task OldDisksAsync(RoundClients clients)
     {
-        long since = scene.Now;
-        scene.Note("copy-disks", Enumerable.Range(0, scene.Nodes));
-        await WhileDownAsync(scene, (directory, old) => DirectoryImage.Copy(directory, old));
-        await RealTime.PassAsync(2000, CancellationToken.None);
-        scene.Note("old-disks", Enumerable.Range(0, scene.Nodes));
-        await WhileDownAsync(scene, (directory, old) =>
+        await WhileDownAsync(clients.Scene, "copy-disks", DirectoryImage.Copy);
+        await ProbeAsync(clients, PlantedBug.None);
+        await WhileDownAsync(clients.Scene, "old-disks", static (directory, old) =>
         {
             Directory.Delete(directory, recursive: true);
             Directory.Move(old, directory);
         });
-        scene.Strike(since, true);
     }
 
-    private static async Task WhileDownAsync(FaultScene scene, Action<string, string> work)
+    private static async Task WhileDownAsync(LoadScene scene, string name, Action<string, string> work)
     {
-        int[] nodes = [.. Enumerable.Range(0, scene.Nodes)];
-        IDisposable[] down = [.. nodes.Select(scene.Cluster.KeepDown)];
-        foreach (int node in nodes)
+        scene.Journal.Fault(name, "all");
+        IDisposable[] down = [.. scene.Members.Select(scene.Cluster.KeepDown)];
+        foreach (int node in scene.Members)
         {
             scene.Cluster.Kill(node);
             string directory = scene.Cluster.DataDirectoryOf(node);
@@ -50,46 +55,6 @@ internal sealed record Plant(string Name, Func<IStoreClient, IStoreClient>? Wrap
         }
 
         foreach (IDisposable held in down) { held.Dispose(); }
-        foreach (int node in nodes) { await scene.IsServingAsync(node); }
-    }
-
-    private sealed class Counter
-    {
-        private int _calls;
-
-        /// <summary>True for one call of so many.</summary>
-        public bool IsOneOf(int many) => Interlocked.Increment(ref _calls) % many == 0;
-    }
-
-    private sealed class ForgetfulClient(IStoreClient client, Counter counter) : IStoreClient
-    {
-        public string Name => client.Name;
-
-        public async Task<IMessage> CallAsync(IMessage request)
-        {
-            if (request is not PutRequest put || !counter.IsOneOf(20)) { return await client.CallAsync(request); }
-            var range = (RangeResponse)await client.CallAsync(new RangeRequest { Key = put.Key });
-            return new PutResponse { Header = new ResponseHeader(range.Header) { Revision = range.Header.Revision + 1 } };
-        }
-
-        public void Dispose() => client.Dispose();
-    }
-
-    private sealed class StaleClient(IStoreClient client, Counter counter) : IStoreClient
-    {
-        private readonly Dictionary<ByteString, RangeResponse> _before = [];
-
-        public string Name => client.Name;
-
-        public async Task<IMessage> CallAsync(IMessage request)
-        {
-            if (request is not RangeRequest { RangeEnd.IsEmpty: true, Revision: 0, Serializable: false } range) { return await client.CallAsync(request); }
-            if (_before.Remove(range.Key, out RangeResponse? stale) && counter.IsOneOf(5)) { return stale; }
-            var answer = (RangeResponse)await client.CallAsync(request);
-            _before[range.Key] = answer;
-            return answer;
-        }
-
-        public void Dispose() => client.Dispose();
+        await Liveness.DemandReadinessAsync(scene.Cluster);
     }
 }

@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Quorate.Conformance.Tests.Faults;
 
 /// <summary>What a fault works on.</summary>
-internal sealed record FaultScene(string Row, FaultCluster Cluster, Journal Journal, Random Random, CancellationToken Stop)
+internal sealed record FaultScene(
+    string Row, FaultCluster Cluster, Journal Journal, RoundClients Clients, Random Random, CancellationToken Stop)
 {
     /// <summary>How long the fault waits and holds, of what it does in a long run.</summary>
     public double Pace { get; init; } = 1;
@@ -110,6 +111,7 @@ internal sealed record RealFault(string Row, string Name, FaultNeeds Needs, Func
     public string Kind => Row[0] switch
     {
         'P' => "processes",
+        'K' when Row != "K1" => "clients",
         'N' or 'K' => Row is "N1" or "N2" or "N3" or "N4" or "N5" or "N10" or "K1" ? "links" : "packets",
         'D' => Needs.HasFlag(FaultNeeds.LoopDisk) ? "power" : "disks",
         _ => "clocks",
@@ -153,6 +155,10 @@ internal static class RealFaults
         new("D8", "no-new-file", FaultNeeds.SmallDisk, DiskFaults.TakeAllNamesAsync),
         new("D15", "stall-syncs", FaultNeeds.Shim, DiskFaults.StallSyncsAsync),
         new("D16", "slow-disk", FaultNeeds.Shim, DiskFaults.SlowDownAsync),
+        new("K2", "crash-clients", FaultNeeds.None, ClientFaults.CrashAsync),
+        new("K4", "rejoin", FaultNeeds.None, ClientFaults.RejoinAsync),
+        new("K6", "close-early", FaultNeeds.None, ClientFaults.CloseEarlyAsync),
+        new("K7", "stop-reading", FaultNeeds.None, ClientFaults.StopReadingAsync),
         new("K1", "lose-answers", FaultNeeds.None, NetworkFaults.LoseAnswersAsync),
     ];
 }

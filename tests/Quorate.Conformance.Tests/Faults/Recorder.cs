@@ -10,6 +10,7 @@ internal sealed class Recorder : IDisposable
     private readonly RunClock _clock;
     private readonly Lock _lock = new();
     private readonly int[] _counts = new int[4];
+    private bool _isClosed;
 
     /// <summary>Begins a file.</summary>
     /// <param name="path">Where.</param>
@@ -26,6 +27,8 @@ internal sealed class Recorder : IDisposable
 
     public string Path { get; }
 
+    public string Name => System.IO.Path.GetFileNameWithoutExtension(Path);
+
     public string Model { get; }
 
     /// <summary>Lines of this type that clients have written so far.</summary>
@@ -36,21 +39,35 @@ internal sealed class Recorder : IDisposable
         int process, HistoryEventType type, string function, string? key = null, JsonNode? value = null, bool applied = true,
         params ReadOnlySpan<(string Name, JsonNode? Value)> more)
     {
-        if (process >= 0) { Interlocked.Increment(ref _counts[(int)type]); }
+        // The clock is read inside, so that the lines are in its order.
+        lock (_lock) { Write(HistoryEvent.Create(process, type, function, _clock.Micros, key, value, applied, more)); }
+    }
+
+    /// <summary>Writes a line that has its time. A library's late callback finds the history closed.</summary>
+    public void Write(HistoryEvent line)
+    {
         lock (_lock)
         {
-            // The clock is read inside, so that the lines are in its order.
-            _writer.Write(HistoryEvent.Create(process, type, function, _clock.Micros, key, value, applied, more));
+            if (_isClosed) { return; }
+            if (!line.IsFault) { _counts[(int)line.Type]++; }
+            _writer.Write(line);
         }
     }
 
-    /// <summary>What its model says against the history; null if it is legal. After <see cref="Dispose"/>, since the last lines are on their way to the file until then.</summary>
+    /// <summary>Returns what its model finds wrong, or null. Call it after <see cref="Dispose"/>.</summary>
     public string? Judge()
     {
         using FileStream file = File.OpenRead(Path);
-        Verdict verdict = Models.Find(Model)!.Check(HistoryReader.Read(file), new CheckOptions { Threads = Environment.ProcessorCount });
-        return verdict.IsLegal ? null : $"{Model}: {verdict.Explanation}";
+        Verdict verdict = Models.Find(Model)!.Check(HistoryReader.Read(file), new CheckOptions());
+        return verdict.IsLegal ? null : $"{Name}: {verdict.Explanation}";
     }
 
-    public void Dispose() => _writer.Dispose();
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            if (!_isClosed) { _writer.Dispose(); }
+            _isClosed = true;
+        }
+    }
 }

@@ -100,6 +100,21 @@ public sealed partial class ReliabilityFactsTests
         Assert.Throws<JsonException>(() => ReliabilityFacts.Parse("""{"simulated":{"sruns":1}}"""));
     }
 
+    [Fact]
+    public void Each_protocol_has_its_own_runs_hours_and_operations()
+    {
+        var facts = new ReliabilityFacts();
+        facts.AddLine(
+            """{"protocol":"Redis","checkers":["queue"],"passed":2,"failed":0,"minutes":60,"operations":900}""");
+        facts = ReliabilityFacts.Parse(facts.ToJson());
+        const string Line =
+            """{"protocol":"Redis","checkers":["set"],"passed":1,"failed":1,"minutes":30,"operations":600}""";
+        facts.AddLine(Line);
+        Assert.Equal(["3 (and 1 failed)", "1.5", "1,500", "queue, set"], CellsAfter(facts, "Redis"));
+        Assert.Equal(["-", "-", "-", "-"], CellsAfter(facts, "Kafka"));
+        Assert.Throws<JsonException>(() => facts.AddLine(Line.Replace("Redis", "FTP", StringComparison.Ordinal)));
+    }
+
     // Goal: times and runs are recorded for each scenario by itself, not as a mean over all kinds of runs.
     [Fact]
     public void Each_scenario_has_its_own_times_and_runs()

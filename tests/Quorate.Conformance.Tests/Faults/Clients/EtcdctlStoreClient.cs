@@ -7,9 +7,11 @@ using Quorate.FrontDoors.Etcd.Protos;
 namespace Quorate.Conformance.Tests.Faults;
 
 /// <summary>etcdctl, a process for each call. It knows what registers need: get, put, and a put under one compare.</summary>
-internal sealed class EtcdctlStoreClient(IEnumerable<Uri> endpoints, int patienceSeconds = 2) : IStoreClient
+internal sealed class EtcdctlStoreClient(
+    IEnumerable<Uri> endpoints, int patienceSeconds = 2, string? caFile = null, ClusterLogin? login = null) : IStoreClient
 {
     private readonly string _endpoints = string.Join(',', endpoints.Select(endpoint => endpoint.Authority));
+    private readonly string[] _login = login is null ? [] : ["--cacert", caFile!, $"--user={login.User}:{login.Password}"];
 
     /// <summary>Why there is no such client here; null if there is.</summary>
     public static string? Unavailable { get; } = File.Exists("/usr/bin/etcdctl") ? null : "etcdctl is not installed; .ci/run installs it";
@@ -75,7 +77,11 @@ internal sealed class EtcdctlStoreClient(IEnumerable<Uri> endpoints, int patienc
     // taken for one to be left for another, and the call is sent again, as a second write.
     private JsonDocument Run(string? input, params string[] command)
     {
-        string[] call = ["etcdctl", "--endpoints", _endpoints, "--dial-timeout=1s", "--command-timeout=60s", "--write-out=json", .. command];
+        string[] call =
+        [
+            "etcdctl", "--endpoints", _endpoints, "--dial-timeout=1s", "--command-timeout=60s", "--write-out=json",
+            .. _login, .. command,
+        ];
         Tool.Result result = Tool.Run("timeout", ["--signal=KILL", patienceSeconds.ToString(CultureInfo.InvariantCulture), .. call], input);
         if (result.ExitCode != 0) { throw new CallFailedException(result.Error, Refusals.MayHaveHappenedOfEtcdctl(result.Error)); }
         return JsonDocument.Parse(result.Output);

@@ -5,9 +5,12 @@ using Quorate.FrontDoors.Etcd.Protos;
 namespace Quorate.Conformance.Tests.Faults;
 
 /// <summary>Our own gRPC client.</summary>
-internal sealed class GrpcStoreClient(IEnumerable<Uri> endpoints, TimeSpan patience) : IStoreClient
+internal sealed class GrpcStoreClient(RpcClient client, TimeSpan patience) : IStoreClient
 {
-    private readonly RpcClient _client = new(endpoints, patience);
+    public GrpcStoreClient(IEnumerable<Uri> endpoints, TimeSpan patience)
+        : this(new RpcClient(endpoints, patience), patience)
+    {
+    }
 
     public string Name => "quorate";
 
@@ -17,11 +20,11 @@ internal sealed class GrpcStoreClient(IEnumerable<Uri> endpoints, TimeSpan patie
         {
             return request switch
             {
-                PutRequest put => await _client.CallAsync(Rpcs.Put, put, patience),
-                RangeRequest range => await _client.CallAsync(Rpcs.Range, range, patience),
-                DeleteRangeRequest delete => await _client.CallAsync(Rpcs.DeleteRange, delete, patience),
-                TxnRequest txn => await _client.CallAsync(Rpcs.Txn, txn, patience),
-                CompactionRequest compaction => await _client.CallAsync(Rpcs.Compact, compaction, patience),
+                PutRequest put => await client.CallAsync(Rpcs.Put, put, patience),
+                RangeRequest range => await client.CallAsync(Rpcs.Range, range, patience),
+                DeleteRangeRequest delete => await client.CallAsync(Rpcs.DeleteRange, delete, patience),
+                TxnRequest txn => await client.CallAsync(Rpcs.Txn, txn, patience),
+                CompactionRequest compaction => await client.CallAsync(Rpcs.Compact, compaction, patience),
                 _ => throw new ArgumentException($"{request.GetType().Name} is not known here", nameof(request)),
             };
         }
@@ -31,5 +34,5 @@ internal sealed class GrpcStoreClient(IEnumerable<Uri> endpoints, TimeSpan patie
         }
     }
 
-    public void Dispose() => _client.Dispose();
+    public void Dispose() => client.Dispose();
 }

@@ -12,13 +12,14 @@ internal sealed class PythonStoreClient : IStoreClient
 
     private readonly Process _worker;
 
-    public PythonStoreClient(Uri endpoint, int patienceSeconds = 2)
+    public PythonStoreClient(Uri endpoint, int patienceSeconds = 2, string? caFile = null, ClusterLogin? login = null)
     {
         var start = new ProcessStartInfo(Python) { RedirectStandardInput = true, RedirectStandardOutput = true };
         string[] arguments =
         [
             Path.Combine(AppContext.BaseDirectory, "python_worker.py"), endpoint.Host,
             endpoint.Port.ToString(CultureInfo.InvariantCulture), patienceSeconds.ToString(CultureInfo.InvariantCulture),
+            .. login is null ? [] : (string[])[caFile!, login.User, login.Password],
         ];
         foreach (string argument in arguments) { start.ArgumentList.Add(argument); }
         _worker = Process.Start(start)!;

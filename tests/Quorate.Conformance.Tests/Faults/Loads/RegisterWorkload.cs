@@ -45,8 +45,10 @@ internal sealed class RegisterWorkload(Journal journal)
         return range is not null;
     }
 
-    private async Task WriteAsync(RecordedClient client, string key)
+    /// <summary>Writes a new value to a register.</summary>
+    public async Task WriteAsync(RecordedClient client, string key)
     {
+        _lastSeen.TryAdd(key, null);
         long value = Interlocked.Increment(ref _values);
         Invoke(client, "write", key, value);
         (HistoryEventType type, _) = await client.CallAsync<PutResponse>(Put(key, value));
