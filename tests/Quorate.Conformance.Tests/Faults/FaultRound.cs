@@ -53,7 +53,7 @@ internal sealed record FaultRoundResult
     public int Operations => Protocols.Sum(static protocol => protocol.Operations);
 }
 
-/// <summary>Starts a cluster, runs clients under faults, heals it, demands progress, and checks the histories.</summary>
+/// <summary>Starts a cluster, runs clients under faults, heals it, and checks the histories.</summary>
 internal sealed class FaultRound : IDisposable
 {
     /// <summary>What the names of our directories begin with. Our process ID follows.</summary>

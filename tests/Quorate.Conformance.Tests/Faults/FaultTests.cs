@@ -50,7 +50,8 @@ public sealed class FaultTests(ITestOutputHelper output)
         output.WriteLine($"{result.Line}\n{result.Problem}");
         HashSet<string> violated = [.. result.Protocols.SelectMany(static protocol => protocol.Violated)];
         Assert.Superset(plant.Histories.ToHashSet(), violated);
-        Assert.Equal(Simulation.Figures.RealProtocol.Names, result.Protocols.Select(static protocol => protocol.Protocol));
+        Assert.Equal(
+            Simulation.Figures.RealProtocol.Names, result.Protocols.Select(static protocol => protocol.Protocol));
         if (plant.Histories.Length == 0)
         {
             Assert.All(result.Protocols, static protocol => Assert.Equal(["liveness"], protocol.Checkers));

@@ -47,7 +47,7 @@ internal sealed class DeliveryRules(Findings findings)
             var message = new Message(QueueOf(send), ValueOf(send.Invoke), send);
             if (!_messages.TryAdd((message.Queue, message.Value), message))
             {
-                throw Fields(send.Invoke).Error($"{message.Value} is sent a second time; give each message a new value");
+                throw Fields(send.Invoke).Error($"{message.Value} is sent twice; give each message a new value");
             }
         }
 
@@ -91,7 +91,7 @@ internal sealed class DeliveryRules(Findings findings)
                 break;
             default:
                 throw Fields(operation.Invoke)
-                    .Error($"the delivery model knows send, receive, ack and rest, and this is \"{operation.Function}\"");
+                    .Error($"the delivery model knows send, receive, ack and rest, not \"{operation.Function}\"");
         }
     }
 

@@ -50,7 +50,8 @@ internal sealed class AmqpClient(IConnection connection, IChannel publisher) : I
     }
 
     /// <summary>Creates a consumer that passes on each delivery with its text.</summary>
-    public static AsyncEventingBasicConsumer NewConsumer(IChannel channel, Action<BasicDeliverEventArgs, string> receive)
+    public static AsyncEventingBasicConsumer NewConsumer(
+        IChannel channel, Action<BasicDeliverEventArgs, string> receive)
     {
         var consumer = new AsyncEventingBasicConsumer(channel);
         consumer.ReceivedAsync += (_, delivery) =>
@@ -88,7 +89,8 @@ internal sealed class AmqpClient(IConnection connection, IChannel publisher) : I
             if (text == end) { isComplete.TrySetResult([.. values]); }
             else if (!text.StartsWith(Marker, StringComparison.Ordinal)) { values.Add(text); }
         });
-        await channel.BasicConsumeAsync(queue, autoAck: false, "", noLocal: false, exclusive: true, null, consumer, stop);
+        await channel.BasicConsumeAsync(
+            queue, autoAck: false, "", noLocal: false, exclusive: true, null, consumer, stop);
         await PublishAsync("", queue, end, stop);
         List<string> all = await isComplete.Task.WaitAsync(stop);
         return HasReconnected ? throw new IOException("The connection broke during the read.") : all;

@@ -1,6 +1,6 @@
-using System.Net;
 using Amazon.Runtime;
 using Amazon.Runtime.Internal;
+using static System.Net.HttpStatusCode;
 
 namespace Quorate.Conformance.Tests.Faults;
 
@@ -8,8 +8,6 @@ namespace Quorate.Conformance.Tests.Faults;
 internal sealed class AwsAttempts
 {
     private static readonly AsyncLocal<AwsAttempts?> OfFlow = new();
-
-    static AwsAttempts() => RuntimePipelineCustomizerRegistry.Instance.Register(new Customizer());
 
     /// <summary>The attempts of the call that the current method, or one of its callers, has begun.</summary>
     public static AwsAttempts? Current => OfFlow.Value;
@@ -20,12 +18,12 @@ internal sealed class AwsAttempts
     /// <summary>Watches the next call of the current method.</summary>
     public static AwsAttempts Begin() => OfFlow.Value = new();
 
-    /// <summary>Creates a client whose attempts can be watched.</summary>
-    public static T Watched<T>(Func<T> create) => create();
+    /// <summary>Lets the attempts of all clients that are created from now on be watched.</summary>
+    public static void Enable() => RuntimePipelineCustomizerRegistry.Instance.Register(new Customizer());
 
     /// <summary>Whether an attempt that failed in this way had no effect.</summary>
     public static bool IsRefusal(Exception failure) => failure
-        is AmazonServiceException { StatusCode: >= HttpStatusCode.BadRequest and not HttpStatusCode.InternalServerError }
+        is AmazonServiceException { StatusCode: >= BadRequest and not InternalServerError }
         or HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError };
 
     private sealed class Customizer : IRuntimePipelineCustomizer

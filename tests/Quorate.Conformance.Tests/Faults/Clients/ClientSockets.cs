@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Quorate.Conformance.Tests.Faults;
 
-/// <summary>The connections that this process has to the members of one lab, whichever library has opened them.</summary>
+/// <summary>The connections from this process to the members of one lab, whichever library has opened them.</summary>
 /// <remarks>It holds duplicates of their descriptors, because a library may close one, and reuse its number.</remarks>
 internal sealed partial class ClientSockets : IDisposable
 {
@@ -48,7 +48,7 @@ internal sealed partial class ClientSockets : IDisposable
     public void SetReading(bool reads)
     {
         int bytes = reads ? 1 : 1 << 20;
-        foreach (SafeFileHandle socket in _sockets) { _ = SetOption(socket, SocketLevel, LowWaterMark, bytes, sizeof(int)); }
+        _sockets.ForEach(socket => _ = SetOption(socket, SocketLevel, LowWaterMark, bytes, sizeof(int)));
     }
 
     public void Dispose() => _sockets.ForEach(static socket => socket.Dispose());

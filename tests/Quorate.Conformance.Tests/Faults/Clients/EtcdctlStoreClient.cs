@@ -8,10 +8,12 @@ namespace Quorate.Conformance.Tests.Faults;
 
 /// <summary>etcdctl, a process for each call. It knows what registers need: get, put, and a put under one compare.</summary>
 internal sealed class EtcdctlStoreClient(
-    IEnumerable<Uri> endpoints, int patienceSeconds = 2, string? caFile = null, ClusterLogin? login = null) : IStoreClient
+    IEnumerable<Uri> endpoints, int patienceSeconds = 2, string? caFile = null, ClusterLogin? login = null)
+    : IStoreClient
 {
     private readonly string _endpoints = string.Join(',', endpoints.Select(endpoint => endpoint.Authority));
-    private readonly string[] _login = login is null ? [] : ["--cacert", caFile!, $"--user={login.User}:{login.Password}"];
+    private readonly string[] _login =
+        login is null ? [] : ["--cacert", caFile!, $"--user={login.User}:{login.Password}"];
 
     /// <summary>Why there is no such client here; null if there is.</summary>
     public static string? Unavailable { get; } = File.Exists("/usr/bin/etcdctl") ? null : "etcdctl is not installed; .ci/run installs it";

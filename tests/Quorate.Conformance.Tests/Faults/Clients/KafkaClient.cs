@@ -63,7 +63,8 @@ internal sealed class KafkaClient(FaultCluster cluster, int[] members, int index
     public async Task<IProducer<string, string>> TransactionalAsync()
     {
         if (_transactional is not null) { return _transactional; }
-        IProducer<string, string> producer = _transactional = NewProducer(new() { TransactionalId = $"client-{index}" });
+        IProducer<string, string> producer = _transactional =
+            NewProducer(new() { TransactionalId = $"client-{index}" });
         await BlockAsync(() => producer.InitTransactions(Timeout));
         return producer;
     }

@@ -8,7 +8,8 @@ namespace Quorate.Conformance.Tests.Faults;
 
 /// <summary>Sends requests of SNS through the AWS SDK's pipeline, which signs and retries them.</summary>
 /// <remarks>The SDK's SNS package needs an older AWSSDK.Core than the other services, so it cannot be used.</remarks>
-internal sealed class SnsClient(AWSCredentials credentials, AmazonSQSConfig config) : AmazonSQSClient(credentials, config)
+internal sealed class SnsClient(AWSCredentials credentials, AmazonSQSConfig config)
+    : AmazonSQSClient(credentials, config)
 {
     public static AmazonSQSConfig NewConfig() => new() { AuthenticationServiceName = "sns" };
 

@@ -37,7 +37,8 @@ internal sealed class AmqpLoad : Load<AmqpClient>
         (client, _, stop) => ReadRestAsync(client, _archive, Archive, stop),
     ];
 
-    protected override Task<AmqpClient> ConnectAsync(int index, int[] members, bool isPatient, CancellationToken stop) =>
+    protected override Task<AmqpClient> ConnectAsync(
+        int index, int[] members, bool isPatient, CancellationToken stop) =>
         AmqpClient.ConnectAsync(Scene.Cluster, members, confirmsAcks: index == 1, stop);
 
     protected override async Task CloseAsync(AmqpClient client, bool hasCrashed) => await client.DisposeAsync();

@@ -7,8 +7,8 @@ namespace Quorate.Conformance.Tests.Faults;
 internal abstract class AwsLoad<TClient>(LoadScene scene, string protocol) : Load<TClient>(scene, protocol)
     where TClient : class, IDisposable
 {
-    protected AWSCredentials Credentials =>
-        new BasicAWSCredentials(Scene.Cluster.Login?.AccessKeyId ?? "any", Scene.Cluster.Login?.SecretAccessKey ?? "any");
+    protected AWSCredentials Credentials => new BasicAWSCredentials(
+        Scene.Cluster.Login?.AccessKeyId ?? "any", Scene.Cluster.Login?.SecretAccessKey ?? "any");
 
     protected abstract TClient NewClient(int[] members);
 
@@ -18,8 +18,11 @@ internal abstract class AwsLoad<TClient>(LoadScene scene, string protocol) : Loa
         string.Join(',', members.Select(member => Scene.Cluster.AddressOf(member, served))),
         new() { CaFile = Scene.Cluster.CaFile });
 
-    protected override Task<TClient> ConnectAsync(int index, int[] members, bool isPatient, CancellationToken stop) =>
-        Task.FromResult(AwsAttempts.Watched(() => NewClient(members)));
+    protected override Task<TClient> ConnectAsync(int index, int[] members, bool isPatient, CancellationToken stop)
+    {
+        AwsAttempts.Enable();
+        return Task.FromResult(NewClient(members));
+    }
 
     protected override Task CloseAsync(TClient client, bool hasCrashed)
     {

@@ -96,15 +96,16 @@ internal sealed class DynamoDbLoad : AwsLoad<AmazonDynamoDBClient>
         Call call = Begin(_lists, new("txn", null, ListStep.ToJson(steps)));
         if (steps is [ListStep only])
         {
-            only.Found = ElementsOf((await SendAsync(() => tables.GetItemAsync(Table, KeyOf(only.Key), stop), call)).Item);
+            GetItemResponse response = await SendAsync(() => tables.GetItemAsync(Table, KeyOf(only.Key), stop), call);
+            only.Found = ElementsOf(response.Item);
         }
         else
         {
-            List<TransactGetItem> gets =
-                [.. steps.Select(static step => new TransactGetItem { Get = new() { TableName = Table, Key = KeyOf(step.Key) } })];
+            List<TransactGetItem> gets = [.. steps.Select(
+                static step => new TransactGetItem { Get = new() { TableName = Table, Key = KeyOf(step.Key) } })];
             TransactGetItemsResponse response =
                 await SendAsync(() => tables.TransactGetItemsAsync(new() { TransactItems = gets }, stop), call);
-            foreach ((int at, ListStep step) in steps.Index()) { step.Found = ElementsOf(response.Responses[at]?.Item); }
+            for (int at = 0; at < steps.Length; at++) { steps[at].Found = ElementsOf(response.Responses[at]?.Item); }
         }
 
         call.Succeed(ListStep.ToJson(steps));

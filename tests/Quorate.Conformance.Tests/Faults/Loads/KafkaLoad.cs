@@ -16,6 +16,8 @@ internal sealed class KafkaLoad : Load<KafkaClient>
     private const string Events = "events";
     private const string Log = "log";
 
+    private static readonly string[] Topics = [Events, Log];
+
     private readonly Recorder _events;
     private readonly Recorder _log;
     private int _assignments;
@@ -30,7 +32,7 @@ internal sealed class KafkaLoad : Load<KafkaClient>
     protected override int ClientCount => 2;
 
     protected override IEnumerable<Step> Preparations =>
-        [static (client, _, _) => CreateTopicsAsync(client, [.. LoadScene.WithTwin(Events), .. LoadScene.WithTwin(Log)])];
+        [static (client, _, _) => CreateTopicsAsync(client, [.. Topics.SelectMany(LoadScene.WithTwin)])];
 
     protected override Step[] Probes =>
     [
@@ -64,10 +66,11 @@ internal sealed class KafkaLoad : Load<KafkaClient>
         }
     }
 
-    /// <summary>Sends a last record to each partition. A consumer that has received these has seen all others.</summary>
+    /// <summary>Sends a last record to each partition. A consumer that has these has seen all others.</summary>
     public static async Task<TopicPartitionOffset[]> MarkEndsAsync(Func<int, Task<DeliveryResult<string, string>>> send)
     {
-        DeliveryResult<string, string>[] ends = await Task.WhenAll(Enumerable.Range(0, KafkaClient.Partitions).Select(send));
+        DeliveryResult<string, string>[] ends =
+            await Task.WhenAll(Enumerable.Range(0, KafkaClient.Partitions).Select(send));
         return Array.Exists(ends, static end => end.Offset.IsSpecial)
             ? throw new IOException("The offset of a record is unknown.")
             : [.. ends.Select(static end => end.TopicPartitionOffset)];
@@ -84,7 +87,8 @@ internal sealed class KafkaLoad : Load<KafkaClient>
     private static string KeyOf(int partition) => partition.ToString(CultureInfo.InvariantCulture);
 
     private static (string, JsonNode?) Records(IEnumerable<ConsumeResult<string, string>> records) =>
-        ("records", new JsonArray([.. records.Select(static one => new JsonArray(one.Offset.Value, one.Message.Value))]));
+        ("records", new JsonArray([.. records.Select(
+            static one => new JsonArray(one.Offset.Value, one.Message.Value))]));
 
     // The retry of a batch that is no longer among the last five is acknowledged without an offset.
     private static void Acknowledge(Call call, Offset offset)
@@ -125,8 +129,8 @@ internal sealed class KafkaLoad : Load<KafkaClient>
         long id = Scene.NewValue();
         (int Partition, string Value)[] records =
             [.. Enumerable.Range(0, 3).Select(at => (AnyPartition(random), $"{id}.{at}"))];
-        Call[] calls =
-            [.. records.Select(one => Begin(_log, new("send", KeyOf(one.Partition), one.Value) { Fields = [("txn", id)] }))];
+        Call[] calls = [.. records.Select(
+            one => Begin(_log, new("send", KeyOf(one.Partition), one.Value) { Fields = [("txn", id)] }))];
         HistoryEventType outcome = HistoryEventType.Fail;
         DeliveryResult<string, string>[] results;
         try
@@ -161,8 +165,8 @@ internal sealed class KafkaLoad : Load<KafkaClient>
             client.ReaderProcess = Scene.Journal.NewProcess();
             for (int partition = 0; partition < KafkaClient.Partitions; partition++)
             {
-                Begin(_log, new("assign", KeyOf(partition)) { Fields = [("offset", 0)], Process = client.ReaderProcess })
-                    .Succeed();
+                var line = new CallLine("assign", KeyOf(partition)) { Fields = [("offset", 0)] };
+                Begin(_log, line with { Process = client.ReaderProcess }).Succeed();
             }
         }
 

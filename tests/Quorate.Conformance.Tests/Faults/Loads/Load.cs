@@ -26,7 +26,7 @@ internal interface ILoad
     /// <summary>Asks one client to close properly, and to connect again.</summary>
     void AskToRejoin(Random random);
 
-    /// <summary>Requests more data than the buffers hold, and reads none of it. Null if it has no such request.</summary>
+    /// <summary>Requests more data than the buffers hold, and reads none of it. Null if it cannot.</summary>
     Task<IDisposable?> LeaveUnreadAsync(int member, CancellationToken stop);
 
     /// <summary>Demands that a member serves each kind of request.</summary>
@@ -162,7 +162,7 @@ internal abstract class Load<TClient>(LoadScene scene, string protocol) : ILoad
             {
                 if (watch.Elapsed < Liveness.Bound) { continue; }
                 throw new LivenessException(
-                    $"{protocol}: {what} still fails after {watch.Elapsed.TotalSeconds:F0} s without faults: {LastError}");
+                    $"{protocol}: {what} fails for {Liveness.Bound.TotalSeconds} s without faults: {LastError}");
             }
         }
 

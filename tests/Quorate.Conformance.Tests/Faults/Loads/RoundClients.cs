@@ -79,7 +79,8 @@ internal sealed class RoundClients : IDisposable
     [
         .. Loads.Select(load =>
         {
-            (Recorder History, string? Problem)[] verdicts = [.. load.Histories.Select(static one => (one, one.Judge()))];
+            (Recorder History, string? Problem)[] verdicts =
+                [.. load.Histories.Select(static one => (one, one.Judge()))];
             ILookup<bool, Recorder> isLegal = verdicts.ToLookup(static one => one.Problem is null, one => one.History);
             string? stuck = _stuck.GetValueOrDefault(load);
             string[] liveness = stuck is null && _hasReadEverything ? ["liveness"] : [];

@@ -149,7 +149,8 @@ internal sealed class S3Load : AwsLoad<AmazonS3Client>
                 await s3.PutObjectAsync(put(), stop);
                 return true;
             }
-            catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.PreconditionFailed && attempts.Unknown == 0)
+            catch (AmazonS3Exception e)
+                when (e.StatusCode == HttpStatusCode.PreconditionFailed && attempts.Unknown == 0)
             {
                 return false;
             }
@@ -169,8 +170,8 @@ internal sealed class S3Load : AwsLoad<AmazonS3Client>
     private async Task ListAsync(AmazonS3Client s3, string folder, CancellationToken stop)
     {
         Call call = Begin(_listings, new("read", folder));
-        ListObjectsV2Response page =
-            await SendAsync(() => s3.ListObjectsV2Async(new() { BucketName = Bucket, Prefix = folder + "/" }, stop), call);
+        ListObjectsV2Response page = await SendAsync(
+            () => s3.ListObjectsV2Async(new() { BucketName = Bucket, Prefix = folder + "/" }, stop), call);
         call.Succeed(ListStep.Texts((page.S3Objects ?? []).Select(one => one.Key[(folder.Length + 1)..])));
     }
 }

@@ -24,7 +24,8 @@ internal abstract class SqsQueuesLoad : AwsLoad<SqsQueuesLoad.Client>
     protected override IEnumerable<Step> Preparations => _queues.SelectMany(LoadScene.WithTwin).Select<string, Step>(
         static queue => (client, _, stop) =>
         {
-            var request = new CreateQueueRequest(queue) { Attributes = new() { ["VisibilityTimeout"] = VisibilitySeconds } };
+            var request = new CreateQueueRequest(queue) { Attributes = [] };
+            request.Attributes["VisibilityTimeout"] = VisibilitySeconds;
             if (IsFifo(queue)) { request.Attributes["FifoQueue"] = "true"; }
             return client.Sqs.CreateQueueAsync(request, stop);
         });
@@ -110,7 +111,7 @@ internal abstract class SqsQueuesLoad : AwsLoad<SqsQueuesLoad.Client>
     }
 }
 
-/// <summary>A standard queue, in which a retried send may be stored twice, and a FIFO queue, in which it may not.</summary>
+/// <summary>A standard queue, which may store a retried send twice, and a FIFO queue, which may not.</summary>
 internal sealed class SqsLoad(LoadScene scene) : SqsQueuesLoad(scene, "SQS", Standard, Fifo)
 {
     private const string Standard = "jobs";

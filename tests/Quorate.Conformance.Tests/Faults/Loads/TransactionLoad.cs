@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Amazon.DynamoDBv2.Model;
 using Confluent.Kafka;
 using Quorate.Aws;
 using Quorate.Client;
@@ -15,6 +16,7 @@ namespace Quorate.Conformance.Tests.Faults;
 internal sealed class TransactionLoad : Load<TransactionLoad.Client>
 {
     private const string Ledger = "ledger"; // The name of the etcd keyspace, of the topic and of the queue.
+    private const string Table = DynamoDbLoad.Table;
     private const string RecordPrefix = "record-";
     private const string MessagePrefix = "message-";
     private const int Exists = 3; // The exit code of a command that was repeated after an unknown outcome.
@@ -49,7 +51,7 @@ internal sealed class TransactionLoad : Load<TransactionLoad.Client>
             Step[] lists =
             [
                 .. _keys.Used.Chunk(6).Select<string[], Step>(keys =>
-                    (client, _, stop) => TransactAsync(client, [.. keys.Select(static key => new ListStep(key))], stop)),
+                    (client, _, stop) => TransactAsync(client, [.. keys.Select(static at => new ListStep(at))], stop)),
             ];
             return [.. lists, ReadRecordsAsync, ReadMessagesAsync, .. lists];
         }
@@ -73,7 +75,8 @@ internal sealed class TransactionLoad : Load<TransactionLoad.Client>
             Password = cluster.Login?.Password,
             Tls = { CaFile = cluster.CaFile },
         };
-        foreach (int member in members) { options.Endpoints.Add(cluster.AddressOf(member, ServedProtocol.Transactions)); }
+        Uri[] addresses = cluster.AddressesOf(ServedProtocol.Transactions);
+        foreach (int member in members) { options.Endpoints.Add(addresses[member]); }
         return Task.FromResult(new Client(new(options), members));
     }
 
@@ -99,11 +102,11 @@ internal sealed class TransactionLoad : Load<TransactionLoad.Client>
 
     private async Task TransactAsync(Client client, ListStep[] steps, CancellationToken stop)
     {
-        ListStep? first = steps[0].Value is null ? null : steps[0];
-        ListStep[] all = first is null
+        string? id = steps[0].Value is null ? null : steps[0].Text;
+        ListStep[] all = id is null
             ? steps
-            : [.. steps, first with { Key = RecordPrefix + first.Text }, first with { Key = MessagePrefix + first.Text }];
-        if (first is not null) { _ids.Enqueue(first.Text); }
+            : [.. steps, steps[0] with { Key = RecordPrefix + id }, steps[0] with { Key = MessagePrefix + id }];
+        if (id is not null) { _ids.Enqueue(id); }
         Call call = Begin(_lists, new("txn", null, ListStep.ToJson(all)));
         await SendAsync(() => client.Quorate.TransactAsync(RunAsync, stop), call);
         call.Succeed(ListStep.ToJson(all));
@@ -111,9 +114,9 @@ internal sealed class TransactionLoad : Load<TransactionLoad.Client>
         async Task<bool> RunAsync(QuorateTransaction transaction)
         {
             foreach (ListStep step in steps) { await AddAsync(transaction, step); }
-            if (first is null) { return true; }
-            transaction.Kafka(KeyspaceOf(ServedProtocol.Kafka)).Produce(Ledger, first.Text, first.Text);
-            transaction.Queues(KeyspaceOf(ServedProtocol.Amqp)).Publish("", Ledger, first.Text);
+            if (id is null) { return true; }
+            transaction.Kafka(KeyspaceOf(ServedProtocol.Kafka)).Produce(Ledger, id, id);
+            transaction.Queues(KeyspaceOf(ServedProtocol.Amqp)).Publish("", Ledger, id);
             return true;
         }
     }
@@ -137,13 +140,9 @@ internal sealed class TransactionLoad : Load<TransactionLoad.Client>
         else
         {
             DynamoDbPart tables = transaction.DynamoDb(KeyspaceOf(store));
-            if (step.Value is null)
-            {
-                step.Found = DynamoDbLoad.ElementsOf(await tables.GetItemAsync(DynamoDbLoad.Table, DynamoDbLoad.KeyOf(key)));
-                return;
-            }
-
-            tables.UpdateItem(DynamoDbLoad.Table, DynamoDbLoad.KeyOf(key), DynamoDbLoad.Append, DynamoDbLoad.ValuesOf(step));
+            Dictionary<string, AttributeValue> item = DynamoDbLoad.KeyOf(key);
+            if (step.Value is null) { step.Found = DynamoDbLoad.ElementsOf(await tables.GetItemAsync(Table, item)); }
+            else { tables.UpdateItem(Table, item, DynamoDbLoad.Append, DynamoDbLoad.ValuesOf(step)); }
         }
     }
 
@@ -164,7 +163,7 @@ internal sealed class TransactionLoad : Load<TransactionLoad.Client>
         {
             if (StoreOf(step) == ServedProtocol.Etcd)
             {
-                step.Found = ElementsOf(await client.Quorate.GetAsync(step.Key, cancellationToken: stop));
+                step.Found = ElementsOf(await client.Quorate.Kv.GetAsync(step.Key, cancellationToken: stop));
             }
             else
             {
@@ -189,7 +188,8 @@ internal sealed class TransactionLoad : Load<TransactionLoad.Client>
     private Task ReadMessagesAsync(Client client, Random random, CancellationToken stop)
     {
         long since = Scene.Journal.Clock.Micros;
-        return WithAmqpAsync(async amqp => RecordReads(MessagePrefix, await amqp.ReadAllAsync(Ledger, stop), since), stop);
+        return WithAmqpAsync(
+            async amqp => RecordReads(MessagePrefix, await amqp.ReadAllAsync(Ledger, stop), since), stop);
     }
 
     // A topic or a queue is not read at one moment, so each list gets a read of its own.
