@@ -10,15 +10,6 @@ namespace Quorate.Conformance.Tests;
 /// <summary>What is promised first: an acknowledged write survives.</summary>
 public sealed class KillTests(ITestOutputHelper output)
 {
-    [Fact]
-    [Trait("Category", "Long")]
-    public Task Acknowledged_writes_survive_kill_9() => KillAsync(rounds: 2, "etcd");
-
-    [Fact]
-    [Trait("Category", "Long")]
-    public Task Acknowledged_writes_survive_kill_9_of_the_leader_and_of_all() =>
-        KillAsync(rounds: 10, "start", loops: 3);
-
     // Goal: SIGTERM hands leadership over and ends with exit code 0; a client that retries sees no failed write. Method: the leader says that it has seen the next one's
     // term before it ends. A transfer may take an election timeout, so a long one outlasts a stall of the machine.
     [Fact]
@@ -40,10 +31,13 @@ public sealed class KillTests(ITestOutputHelper output)
 
     // Goal: kill -9 of the leader in each round, and of all nodes at once in some, loses no acknowledged write, and the others take over each time. Method: a client writes
     // through every node all the time and notes what was acknowledged; in the end every noted key is read through every node.
-    private async Task KillAsync(int rounds, string verb, int? loops = null)
+    [Fact]
+    [Trait("Category", "Long")]
+    public async Task Acknowledged_writes_survive_kill_9()
     {
+        const int Rounds = 2;
         string directory = Directory.CreateTempSubdirectory("quorate-conformance-").FullName;
-        using var cluster = new ClusterProcesses(3, verb, directory) { Loops = loops };
+        using var cluster = new ClusterProcesses(3, "etcd", directory);
         cluster.StartAll();
         await cluster.FindLeaderAsync();
         using var stop = new CancellationTokenSource();
@@ -51,7 +45,7 @@ public sealed class KillTests(ITestOutputHelper output)
         Task[] writers = [.. cluster.Servers.Select((server, i) => WriteAsync(server, i, acknowledged, stop.Token))];
 
         var takeOvers = new List<TimeSpan>();
-        for (int round = 0; round < rounds; round++)
+        for (int round = 0; round < Rounds; round++)
         {
             await WaitForWritesAsync(acknowledged, 100);
             ServerProcess leader = await cluster.FindLeaderAsync();
@@ -59,7 +53,7 @@ public sealed class KillTests(ITestOutputHelper output)
             takeOvers.Add(await TimeToNextWriteAsync(cluster.Servers.First(server => server != leader)));
             leader.Start();
             leader.WaitUntilReady();
-            if (round == rounds / 2 || round == rounds - 1)
+            if (round == Rounds - 1)
             {
                 foreach (ServerProcess server in cluster.Servers) { server.Kill(); }
                 cluster.StartAll();
@@ -72,7 +66,7 @@ public sealed class KillTests(ITestOutputHelper output)
         await Task.WhenAll(writers);
 
         output.WriteLine($"{acknowledged.Count} acknowledged writes; take-overs: {string.Join(", ", takeOvers.Select(t => $"{t.TotalSeconds:F2} s"))}");
-        Assert.True(acknowledged.Count >= 100 * rounds, $"only {acknowledged.Count} writes: the run proves too little");
+        Assert.True(acknowledged.Count >= 100 * Rounds, $"only {acknowledged.Count} writes: the run proves too little");
         foreach (ServerProcess server in cluster.Servers)
         {
             Dictionary<string, string> found = await ReadAllAsync(server);

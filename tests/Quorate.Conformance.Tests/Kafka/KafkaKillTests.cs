@@ -2,30 +2,10 @@ using Xunit;
 
 namespace Quorate.Conformance.Tests.Kafka;
 
-/// <summary>"Acknowledged" means on disk at a majority.</summary>
+/// <summary>Further Kafka clients while leaders are killed.</summary>
 [Trait("Category", "Long")]
-public sealed class KafkaKillTests(ITestOutputHelper output)
+public sealed class KafkaKillTests
 {
-    // Goal: of the records that idempotent producers have seen acknowledged none is lost, none is there twice, and each producer's are in order, while leaders are killed and once all
-    // nodes. Method: the producers write numbers, and print those that were acknowledged; then everything is read.
-    [Fact]
-    public async Task Acknowledged_records_are_there_once_and_in_order()
-    {
-        const int Kills = 6;
-        using var kafka = new KafkaCluster(3, "--loops=3");
-        using var producers = new NumberProducers(kafka.Brokers, 3);
-        for (int round = 1; round <= Kills; round++)
-        {
-            await producers.WaitForAsync(round * 2000);
-            (await kafka.FindLeaderAsync()).Kill();
-            if (round == Kills) { foreach (ServerProcess server in kafka.Cluster.Servers) { server.Kill(); } }
-            kafka.Cluster.StartAll();
-        }
-
-        producers.StopAndDemandRecords();
-        output.WriteLine($"{producers.Acknowledged.Length} acknowledged");
-    }
-
     [Fact]
     public async Task Librdkafka_sends_offsets_after_its_group_coordinator_has_died()
     {

@@ -14,6 +14,8 @@ internal sealed class GrpcStoreClient(RpcClient client, TimeSpan patience) : ISt
 
     public string Name => "quorate";
 
+    public Client.QuorateClient Typed => client.Typed;
+
     public async Task<IMessage> CallAsync(IMessage request)
     {
         try

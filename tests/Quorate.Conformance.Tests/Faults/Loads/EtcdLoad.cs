@@ -3,7 +3,7 @@ using Quorate.FrontDoors.Etcd.Protos;
 
 namespace Quorate.Conformance.Tests.Faults;
 
-/// <summary>Registers and the whole store, through our own client, python3-etcd3 and etcdctl.</summary>
+/// <summary>Registers, the whole store and watches, through our own client, python3-etcd3 and etcdctl.</summary>
 internal sealed class EtcdLoad : Load<EtcdLoad.Client>
 {
     private const int Python = 4;
@@ -25,7 +25,8 @@ internal sealed class EtcdLoad : Load<EtcdLoad.Client>
 
     protected override Step[] Probes => [WriteAndReadAsync];
 
-    protected override Step[] FurtherSteps => [UseRegisterAsync, UseRegisterAsync, UseStoreAsync, UseStoreAsync];
+    protected override Step[] FurtherSteps =>
+        [UseRegisterAsync, UseRegisterAsync, UseStoreAsync, UseStoreAsync, static (one, _, _) => one.WatchAsync()];
 
     protected override IEnumerable<Step> FinalReads => _registers.Keys.Select<string, Step>(
         key => (client, _, _) => client.RunAsync(recorded => _registers.ReadAsync(recorded, key)));
@@ -52,11 +53,7 @@ internal sealed class EtcdLoad : Load<EtcdLoad.Client>
         return Task.FromResult(new Client(Scene, store));
     }
 
-    protected override Task CloseAsync(Client client, bool hasCrashed)
-    {
-        client.Dispose();
-        return Task.CompletedTask;
-    }
+    protected override Task CloseAsync(Client client, bool hasCrashed) => client.CloseAsync();
 
     private async Task WriteAndReadAsync(Client client, Random random, CancellationToken stop)
     {
@@ -75,6 +72,8 @@ internal sealed class EtcdLoad : Load<EtcdLoad.Client>
     /// <summary>Keeps its connection after an unknown outcome, and continues under a new process number.</summary>
     internal sealed class Client(LoadScene scene, IStoreClient store) : IStoreClient
     {
+        private readonly CancellationTokenSource _closing = new();
+        private Task _watch = Task.CompletedTask;
         private RecordedClient? _recorded;
         private CallFailedException? _failure;
 
@@ -111,7 +110,29 @@ internal sealed class EtcdLoad : Load<EtcdLoad.Client>
             }
         }
 
-        public void Dispose() => store.Dispose();
+        /// <summary>Starts a watch that continues in the background, unless one is running.</summary>
+        public Task WatchAsync()
+        {
+            if (_watch.IsCompleted && store is GrpcStoreClient own)
+            {
+                _watch = RecordedWatch.RunAsync(own.Typed, scene.Journal, _closing.Token);
+            }
+
+            return Task.CompletedTask;
+        }
+
+        public async Task CloseAsync()
+        {
+            using Client disposed = this;
+            await _closing.CancelAsync();
+            await _watch;
+        }
+
+        public void Dispose()
+        {
+            store.Dispose();
+            _closing.Dispose();
+        }
 
         private async Task<IMessage> WithPlantedBugAsync(IMessage request)
         {

@@ -11,7 +11,7 @@ namespace Quorate.Conformance.Tests.Faults;
 /// <remarks>The library never sends a command twice, so each must take effect at most once.</remarks>
 internal sealed class RedisLoad : Load<ConnectionMultiplexer>
 {
-    private const int PipelineLength = 4;
+    private const int MaxPipelineLength = 6;
     private const string LargeKey = "large";
     private const int LargeBytes = 64 * 1024;
     private const int UnreadReplies = 64;
@@ -37,15 +37,14 @@ internal sealed class RedisLoad : Load<ConnectionMultiplexer>
     protected override Step[] Probes =>
     [
         CompareAndSetAsync,
-        (redis, random, stop) =>
-            Task.WhenAll(Enumerable.Range(0, PipelineLength).Select(_ => SetAsync(redis, random, stop))),
+        Pipelined(SetAsync),
         (redis, random, stop) => GetAsync(redis, _registerKeys.Pick(random), stop),
         (redis, random, stop) => TransactAsync(redis, ListStep.Draw(Scene, _listKeys, random, 3, writes: true), stop),
         (redis, random, stop) => TransactAsync(redis, ListStep.Draw(Scene, _listKeys, random, 3, writes: false), stop),
-        PushAsync,
+        Pipelined(PushAsync),
     ];
 
-    protected override Step[] FurtherSteps => [PopAsync];
+    protected override Step[] FurtherSteps => [Pipelined(PopAsync)];
 
     protected override IEnumerable<Step> FinalReads =>
     [
@@ -112,6 +111,9 @@ internal sealed class RedisLoad : Load<ConnectionMultiplexer>
         await client.DisposeAsync();
 
     protected override bool IsRefusal(Exception failure) => failure is RedisServerException;
+
+    private static Step Pipelined(Step step) => (redis, random, stop) =>
+        Task.WhenAll(Enumerable.Range(0, 1 + random.Next(MaxPipelineLength)).Select(_ => step(redis, random, stop)));
 
     private async Task SetAsync(ConnectionMultiplexer redis, Random random, CancellationToken stop)
     {

@@ -7,7 +7,8 @@ namespace Quorate.Conformance.Tests.Faults;
 /// <summary>A load whose messages arrive in SQS queues, from which its clients receive and delete them.</summary>
 internal abstract class SqsQueuesLoad : AwsLoad<SqsQueuesLoad.Client>
 {
-    private const string VisibilitySeconds = "3";
+    private const int VisibilitySeconds = 3;
+    private const int VisibilitySecondsOfDrains = 30;
     private const string ReceiveCount = "ApproximateReceiveCount";
     private const int MaxBatch = 10;
 
@@ -24,9 +25,8 @@ internal abstract class SqsQueuesLoad : AwsLoad<SqsQueuesLoad.Client>
     protected override IEnumerable<Step> Preparations => _queues.SelectMany(LoadScene.WithTwin).Select<string, Step>(
         static queue => (client, _, stop) =>
         {
-            var request = new CreateQueueRequest(queue) { Attributes = [] };
-            request.Attributes["VisibilityTimeout"] = VisibilitySeconds;
-            if (IsFifo(queue)) { request.Attributes["FifoQueue"] = "true"; }
+            var request = new CreateQueueRequest(queue);
+            if (IsFifo(queue)) { request.Attributes = new() { ["FifoQueue"] = "true" }; }
             return client.Sqs.CreateQueueAsync(request, stop);
         });
 
@@ -36,9 +36,9 @@ internal abstract class SqsQueuesLoad : AwsLoad<SqsQueuesLoad.Client>
         {
             // Now and then a consumer gives up, and its messages must return.
             bool deletes = random.Next(10) > 0;
-            if (await ReceiveAsync(client, queue, deletes, stop) && IsFifo(queue))
+            if (await ReceiveAsync(client, queue, VisibilitySeconds, deletes, stop) && IsFifo(queue))
             {
-                await ReceiveAsync(client, queue, deletes, stop);
+                await ReceiveAsync(client, queue, VisibilitySeconds, deletes, stop);
             }
         }),
     ];
@@ -56,11 +56,13 @@ internal abstract class SqsQueuesLoad : AwsLoad<SqsQueuesLoad.Client>
         new(Credentials, Addressed(SnsClient.NewConfig(), ServedProtocol.Sns, members)));
 
     // A FIFO queue may put several messages of a group into one batch, which would hide their order.
-    private async Task<bool> ReceiveAsync(Client client, string queue, bool deletes, CancellationToken stop)
+    private async Task<bool> ReceiveAsync(
+        Client client, string queue, int visibilitySeconds, bool deletes, CancellationToken stop)
     {
         var request = new ReceiveMessageRequest(UrlOf(client, queue))
         {
             MaxNumberOfMessages = IsFifo(queue) ? 1 : MaxBatch,
+            VisibilityTimeout = visibilitySeconds,
             MessageSystemAttributeNames = [ReceiveCount],
         };
         long since = Scene.Journal.Clock.Micros;
@@ -87,7 +89,7 @@ internal abstract class SqsQueuesLoad : AwsLoad<SqsQueuesLoad.Client>
     {
         while (true)
         {
-            if (await ReceiveAsync(client, queue, deletes: true, stop)) { continue; }
+            if (await ReceiveAsync(client, queue, VisibilitySecondsOfDrains, deletes: true, stop)) { continue; }
             long since = Scene.Journal.Clock.Micros;
             GetQueueAttributesResponse counts =
                 await client.Sqs.GetQueueAttributesAsync(UrlOf(client, queue), ["All"], stop);
