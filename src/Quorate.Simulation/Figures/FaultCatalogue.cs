@@ -75,6 +75,8 @@ public static class FaultCatalogue
         new("O7", "compaction and cleanup race with other operations"),
         new("O8", "a quorum is lost for good, the operator recovers it, and the lost members return",
             Limit: "the returning members can reach a survivor"),
+        new("O9", "a backup is taken under load, and restored"),
+        new("O10", "a member is killed because the safety verdict says that it can fail"),
         new("K1", "a client gets no answer and retries"),
         new("K2", "a client dies while it holds a resource, such as a lock"),
         new("K3", "a watch breaks and resumes at a compacted revision"),

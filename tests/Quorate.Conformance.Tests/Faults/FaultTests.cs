@@ -8,12 +8,13 @@ namespace Quorate.Conformance.Tests.Faults;
 /// <c>DESIGN.md</c> has the command for a long run, and its variables.
 /// </remarks>
 [Trait("Category", "Long")]
-[ExpectsErrors("fatal", "disk-nearly-full", "replica-damaged")]
+[ExpectsErrors("fatal", "disk-nearly-full", "replica-damaged", "scrub-found", "out-of-file-descriptors")]
 public sealed class FaultTests(ITestOutputHelper output)
 {
     private const string Variables = "QUORATE_FAULT_";
 
-    public static TheoryData<string> Kinds => [.. RealFaults.All.Where(fault => !fault.IsLong).Select(fault => fault.Kind).Distinct()];
+    public static TheoryData<string> Kinds =>
+        [.. RealFaults.All.Where(fault => !fault.IsLong).Select(fault => fault.Kind).Distinct()];
 
     public static TheoryData<string> Plants => [.. Plant.All.Select(plant => plant.Name)];
 
@@ -22,7 +23,8 @@ public sealed class FaultTests(ITestOutputHelper output)
     // is what takes long. A fault that has no effect fails the test.
     [Theory]
     [MemberData(nameof(Kinds))]
-    public Task Promises_hold_under_faults_of(string kind) => DemandInTurnAsync(fault => !fault.IsLong && fault.Kind == kind);
+    public Task Promises_hold_under_faults_of(string kind) =>
+        DemandInTurnAsync(fault => !fault.IsLong && fault.Kind == kind);
 
     // Goal: the same for a keyspace on a data loop, which shares the log with the member's other loops.
     [Fact]
@@ -115,10 +117,13 @@ public sealed class FaultTests(ITestOutputHelper output)
         // A node has one disk: one that can be filled, or one of which a power cut can be made.
         FaultNeeds other = possible[0].Needs.HasFlag(FaultNeeds.LoopDisk) ? FaultNeeds.SmallDisk : FaultNeeds.LoopDisk;
         possible = [.. possible.Where(fault => !fault.Needs.HasFlag(other))];
+
+        // Operations never run without a fault.
+        ILookup<bool, RealFault> isOperation = possible.ToLookup(static fault => fault.Row[0] == 'O');
         return new FaultRoundOptions
         {
             Seed = seed,
-            Faults = [.. possible.Take(random.Next(1, 4))],
+            Faults = [.. isOperation[false].Take(random.Next(1, 4)), .. isOperation[true].Take(random.Next(3))],
             Traffic = TimeSpan.FromSeconds(random.Next(40, 70)),
             Shape = ClusterShape.Draw(random),
         };

@@ -22,7 +22,9 @@ internal sealed class HotKeys(FaultScene scene)
     private readonly ConcurrentDictionary<int, (long Start, long End)> _writes = new();
     private int _reads;
 
-    /// <summary>Demands that every value that is read is whole, and was not overwritten before the read began.</summary>
+    /// <summary>
+    /// Demands that every value that is read is whole, and was not overwritten before the read began.
+    /// </summary>
     public static async Task RunAsync(FaultScene scene)
     {
         await scene.HoldAsync(3000, 8000);

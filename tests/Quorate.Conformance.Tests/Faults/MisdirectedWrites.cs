@@ -16,6 +16,10 @@ internal static class MisdirectedWrites
         int node = await scene.LeaderOftenAsync();
         Shim shim = cluster.ShimOf(node);
         bool isTable = scene.Random.Next(3) > 0;
+
+        // A log that has lost its end is like an old disk, which a member can repair only while all others answer.
+        using IDisposable? calm = isTable ? null : await scene.TryStandStillAsync(keepsSteadyFaults: false);
+        if (!isTable && calm is null) { return; }
         (int said, long before) = (cluster.Servers[node].Log.Length, shim.Misdirections);
         long since = scene.Now;
         using (cluster.ExpectEnds(node))
@@ -34,6 +38,7 @@ internal static class MisdirectedWrites
             await scene.UntilAsync($"n{node} to find the damage in {file}", _ =>
                 Task.FromResult(IsDetected() || (cluster.IsServing(node) && !(isTable && File.Exists(file)))));
             bool isDetected = IsDetected();
+            calm?.Dispose();
             if (!isTable) { await MemberOperations.ReplaceAsync(scene, node); }
             else { await scene.UntilAsync($"the repair of {file}", _ => Task.FromResult(!File.Exists(file))); }
             await scene.UntilSafeAsync();

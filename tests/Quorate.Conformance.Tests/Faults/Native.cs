@@ -28,7 +28,9 @@ internal static partial class Native
         public short Found;
     }
 
-    /// <summary>Sets a process's soft limit of open files. Returns the old one, or null if the process is gone.</summary>
+    /// <summary>
+    /// Sets a process's soft limit of open files. Returns the old one, or null if the process is gone.
+    /// </summary>
     public static long? SetFileLimit(int process, long soft)
     {
         const int openFiles = 7; // RLIMIT_NOFILE.

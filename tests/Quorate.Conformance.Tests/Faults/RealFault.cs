@@ -117,7 +117,7 @@ internal enum FaultNeeds
 /// <param name="Row">The row of the catalogue, such as P1.</param>
 /// <param name="Name">What a history calls it.</param>
 /// <param name="Needs">What it needs.</param>
-/// <param name="InjectAsync">Once: waits a little, breaks something, holds that for a while, and mends it before it returns.</param>
+/// <param name="InjectAsync">Waits briefly, breaks something, holds that, and heals it before it returns.</param>
 internal sealed record RealFault(string Row, string Name, FaultNeeds Needs, Func<FaultScene, Task> InjectAsync)
 {
     /// <summary>
@@ -200,7 +200,11 @@ internal static class RealFaults
         new("K7", "stop-reading", FaultNeeds.None, ClientFaults.StopReadingAsync),
         new("K1", "lose-answers", FaultNeeds.None, NetworkFaults.LoseAnswersAsync),
         new("O1", "replace-member", FaultNeeds.None, MemberOperations.LoseDiskAsync) { IsSteady = true },
-        new("O2", "drain-leader", FaultNeeds.None, MemberOperations.DrainLeaderAsync) { IsSteady = true, IsLong = true },
+        new("O2", "drain-leader", FaultNeeds.None, MemberOperations.DrainLeaderAsync)
+        {
+            IsSteady = true,
+            IsLong = true,
+        },
         new("O3", "add-shards", FaultNeeds.None, ShardOperations.AddShardsAsync) { IsSteady = true },
         new("O4", "upgrade", FaultNeeds.LastRelease, RollingUpgrade.RunAsync) { IsLong = true },
         new("O5", "interrupt-snapshot", FaultNeeds.Shim, MemberOperations.InterruptSnapshotAsync) { IsLong = true },

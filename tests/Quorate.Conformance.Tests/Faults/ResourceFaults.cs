@@ -5,7 +5,9 @@ internal static class ResourceFaults
 {
     private const int DescriptorLimit = 16; // A member has more than these open at all times.
 
-    /// <summary>One thread never returns from a call. The member must say so or exit, and the others must serve.</summary>
+    /// <summary>
+    /// One thread never returns from a call. The member must say so or exit, and the others must serve.
+    /// </summary>
     public static async Task HangThreadAsync(FaultScene scene)
     {
         await scene.HoldAsync(300, 2000);
@@ -38,7 +40,9 @@ internal static class ResourceFaults
         cluster.Kill(node);
     }
 
-    /// <summary>A member can open no file and accept no connection. It must serve again afterward without a restart.</summary>
+    /// <summary>
+    /// A member can open no file and accept no connection. It must serve again afterward without a restart.
+    /// </summary>
     public static async Task TakeDescriptorsAsync(FaultScene scene)
     {
         await scene.HoldAsync(300, 2000);

@@ -126,8 +126,9 @@ static void maybe_hang(int place, const char *thread) {
 static off_t direct(int fd, const void *bytes, size_t length, off_t at) {
     static const char zeros[32];
     int64_t file = orders->file_to_misdirect;
-    if (!file || length < sizeof zeros || memcmp(bytes, zeros, sizeof zeros) == 0 || is_thread("quorate-segment")) return at;
-    if (!has_extension(fd, file == LOG_FILE ? ".wal" : ".sst") || !take_order(&orders->file_to_misdirect, file)) return at;
+    if (!file || length < sizeof zeros || memcmp(bytes, zeros, sizeof zeros) == 0) return at;
+    if (is_thread("quorate-segment") || !has_extension(fd, file == LOG_FILE ? ".wal" : ".sst")) return at;
+    if (!take_order(&orders->file_to_misdirect, file)) return at;
     path_of(fd, (char *)orders->misdirected_path);
     count(&orders->misdirections);
     return at >= PAGE_BYTES ? at - PAGE_BYTES : at + PAGE_BYTES;
@@ -150,7 +151,8 @@ static void wait_micros(int64_t delay) {
 static int before_sync(int fd) {
     int depth = depth_of(fd);
     if (depth == 0) return 0;
-    if (orders->place_to_hang == LOG_SYNC && !is_thread("quorate-segment") && has_extension(fd, ".wal")) maybe_hang(LOG_SYNC, "");
+    if (orders->place_to_hang == LOG_SYNC && !is_thread("quorate-segment") && has_extension(fd, ".wal"))
+        maybe_hang(LOG_SYNC, "");
     maybe_hang(SEGMENT_WRITE, "quorate-segment");
     maybe_crash();
     wait_micros(orders->sync_delay_micros + orders->write_delay_micros);

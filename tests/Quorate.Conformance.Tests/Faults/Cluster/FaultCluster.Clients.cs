@@ -139,7 +139,8 @@ internal sealed partial class FaultCluster
         string[] data = Shape.UsesDataLoop
             ? ["--keyspace-listen", $"{KeyspaceOf(ServedProtocol.Etcd)}={UrlOf(node, "http", DataKeyspacePort)}"]
             : [];
-        if (Shape.IsSecure) { return ["--config", Path.Combine(SecretsDirectory, $"n{node}", "quorate.json"), .. data]; }
+        string config = Path.Combine(SecretsDirectory, $"n{node}", "quorate.json");
+        if (Shape.IsSecure) { return ["--config", config, .. data]; }
 
         IEnumerable<string> peers =
             Enumerable.Range(0, Shape.Members).Select(peer => $"n{peer}={UrlOf(peer, "http", PeerPort)}");

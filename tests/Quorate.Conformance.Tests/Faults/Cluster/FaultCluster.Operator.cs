@@ -35,7 +35,9 @@ internal sealed partial class FaultCluster
     /// <returns>Null if another fault has it.</returns>
     public IDisposable? TryBeginRepair() => _repairs.Wait(0) ? new Undo(() => _repairs.Release()) : null;
 
-    /// <summary>Kills a member that is kept down, and empties its disk. It will start as a member that was added.</summary>
+    /// <summary>
+    /// Kills a member that is kept down, and empties its disk. It will start as a member that was added.
+    /// </summary>
     public void Erase(int node)
     {
         Kill(node);

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics;
-using System.Globalization;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
 
@@ -47,7 +46,7 @@ internal sealed partial class FaultCluster : IDisposable
         _http = new(NewHttpClient);
         _wasErased = new bool[shape.Members];
         _adminClients =
-            [.. AddressesOf(ServedProtocol.Transactions).Select(address => new Lazy<RpcClient>(() => Connect([address])))];
+            [.. AddressesOf(ServedProtocol.Transactions).Select(url => new Lazy<RpcClient>(() => Connect([url])))];
         string build = needs.HasFlag(FaultNeeds.LastRelease) ? Release.Build(LastRelease) : ServerProcess.Binary;
         Commands = new(Path.Combine(directory, "commands.log"), Initialize());
         int[] nodes = [.. Enumerable.Range(0, shape.Members)];
@@ -84,7 +83,7 @@ internal sealed partial class FaultCluster : IDisposable
     public ConcurrentQueue<string> Complaints { get; } = new();
 
     /// <summary>Where a server keeps its data.</summary>
-    public string DataDirectoryOf(int node) => Path.Combine(Directory, "n" + node.ToString(CultureInfo.InvariantCulture));
+    public string DataDirectoryOf(int node) => Path.Combine(Directory, $"n{node}");
 
     /// <summary>SIGKILL, if it runs; false if it does not. It is started again once nobody keeps it down.</summary>
     public bool Kill(int node)
@@ -162,7 +161,9 @@ internal sealed partial class FaultCluster : IDisposable
         return new Undo(() => Signal(node, Native.SignalContinue));
     }
 
-    /// <summary>Lowers a member's limit of open files until the result is disposed. Null if it does not serve.</summary>
+    /// <summary>
+    /// Lowers a member's limit of open files until the result is disposed. Null if it does not serve.
+    /// </summary>
     public IDisposable? TryLimitDescriptors(int node, long limit)
     {
         lock (_locks[node])
@@ -224,7 +225,7 @@ internal sealed partial class FaultCluster : IDisposable
         {
             try
             {
-                using RpcClient client = Connect([AddressOf(node, ServedProtocol.Etcd)], TimeSpan.FromMilliseconds(300));
+                using RpcClient client = Connect([Endpoints.ElementAt(node)], TimeSpan.FromMilliseconds(300));
                 StatusResponse status = await client.CallAsync(Rpcs.Status, new StatusRequest(), TimeSpan.FromMilliseconds(500));
                 if (status.Leader == status.Header.MemberId && status.Leader != 0) { return node; }
             }
@@ -251,7 +252,7 @@ internal sealed partial class FaultCluster : IDisposable
         foreach (ServerProcess server in Servers) { server.Dispose(); }
         foreach (IDisposable disk in (IDisposable[])[.. _disks, .. _loopDisks]) { disk.Dispose(); }
         foreach (Shim shim in _shims) { shim.Dispose(); }
-        foreach (Lazy<RpcClient> client in _adminClients.Where(static one => one.IsValueCreated)) { client.Value.Dispose(); }
+        foreach (Lazy<RpcClient> client in _adminClients) { client.Value.Dispose(); }
         Http.Dispose();
         _repairs.Dispose();
         _stop.Dispose();
@@ -303,8 +304,9 @@ internal sealed partial class FaultCluster : IDisposable
 
             // The runtime takes a second to start on a busy machine; told to stop before its first line, it ends by the signal itself.
             bool wasYoung = !log.Contains("event=starting", StringComparison.Ordinal);
-            bool isExplained = life.EndIsWanted || Volatile.Read(ref _endsExpected[node]) > 0 || (life.MayBeKilled && code == Native.Killed) || (life.IsTerminated && (code == 0 || wasYoung)) ||
-                ExplainedEnds.Any(end => log.Contains(end, StringComparison.Ordinal));
+            bool isExplained = life.EndIsWanted || Volatile.Read(ref _endsExpected[node]) > 0
+                || (life.MayBeKilled && code == Native.Killed) || (life.IsTerminated && (code == 0 || wasYoung))
+                || ExplainedEnds.Any(end => log.Contains(end, StringComparison.Ordinal));
             if (!isExplained) { Complaints.Enqueue($"{server.Name} ended with {code}:\n{log}"); }
         }
 

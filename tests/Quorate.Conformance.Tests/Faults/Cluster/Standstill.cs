@@ -36,7 +36,9 @@ internal sealed class Standstill
         }
     }
 
-    /// <summary>Waits for a time in which the fault changes nothing. A standstill extends it for a steady fault.</summary>
+    /// <summary>
+    /// Waits for a time in which the fault changes nothing. A standstill extends it for a steady fault.
+    /// </summary>
     public async Task HoldAsync(FaultRun run, Task time)
     {
         lock (_lock) { run.IsHolding = true; }

@@ -1,3 +1,4 @@
+using Quorate.Client.Calls;
 using Xunit;
 
 namespace Quorate.Conformance.Tests.Faults;
@@ -49,7 +50,7 @@ internal static class BackupAndRestore
 
         await scene.UntilAsync("the deletion of the restored keyspace", async stop =>
             await scene.TryAsync(["keyspace", "delete", Copy, "--yes"], stop)
-            || await cluster.AskAsync(Quorate.Client.Calls.Rpcs.KeyspaceList, new() { Name = Copy }) is { Keyspaces: [] });
+            || await cluster.AskAsync(Rpcs.KeyspaceList, new() { Name = Copy }) is { Keyspaces: [] });
         scene.Strike(since, isSeen: true);
     }
 

@@ -49,7 +49,9 @@ internal sealed class Marks(FaultCluster cluster)
         await cluster.Commands.DemandAsync(["apply", file]);
     }
 
-    /// <summary>Writes a new mark through one member. Returns its number, and whether all of it was acknowledged.</summary>
+    /// <summary>
+    /// Writes a new mark through one member. Returns its number, and whether all of it was acknowledged.
+    /// </summary>
     public async Task<(int Number, bool IsAcknowledged)> WriteAsync(int node)
     {
         int number = Interlocked.Increment(ref _last);

@@ -33,7 +33,8 @@ internal static class MemberOperations
         var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         foreach (ServerProcess sender in senders)
         {
-            sender.Hears = line => _ = line.Contains("snapshot-started", StringComparison.Ordinal) && started.TrySetResult();
+            sender.Hears = line =>
+                _ = line.Contains("snapshot-started", StringComparison.Ordinal) && started.TrySetResult();
         }
 
         long since = scene.Now;

@@ -19,7 +19,7 @@ internal static class OperatorSteps
             if (patience.IsCancellationRequested)
             {
                 throw new LivenessException(
-                    $"{scene.Row} waited {Patience.TotalSeconds} s for {goal}. See commands.log and the members' logs.");
+                    $"{scene.Row} waited {Patience.TotalSeconds} s for {goal}. See commands.log.");
             }
 
             await scene.HoldAsync(RealTime.PassAsync(300, CancellationToken.None));

@@ -5,7 +5,9 @@ namespace Quorate.Conformance.Tests.Faults;
 /// <summary>The upgrade of a cluster that has started with <see cref="FaultNeeds.LastRelease"/>.</summary>
 internal static class RollingUpgrade
 {
-    /// <summary>Upgrades the members one by one, the leader last. Sometimes, the first one is rolled back once.</summary>
+    /// <summary>
+    /// Upgrades the members one by one, the leader last. Sometimes, the first one is rolled back once.
+    /// </summary>
     public static async Task RunAsync(FaultScene scene)
     {
         await scene.HoldAsync(1000, 4000);
@@ -23,8 +25,9 @@ internal static class RollingUpgrade
         }
 
         foreach (int node in order) { await RestartAsync(scene, node, ServerProcess.Binary); }
+        int level = Release.LevelOf(FaultCluster.LastRelease);
         await scene.UntilAsync("the new feature level", async _ =>
-            (await cluster.AskAsync(Rpcs.PlacementStatus, new()))?.FeatureLevel > Release.LevelOf(FaultCluster.LastRelease));
+            (await cluster.AskAsync(Rpcs.PlacementStatus, new()))?.FeatureLevel > level);
         scene.Strike(since, isSeen: true);
     }
 
@@ -36,9 +39,8 @@ internal static class RollingUpgrade
         int life = cluster.LifeOf(node);
         await scene.UntilAsync($"n{node} to serve with {build}", _ =>
         {
-            bool isServing = cluster.IsServing(node);
             bool isNew = cluster.LifeOf(node) != life;
-            if (isServing && !isNew) { cluster.Terminate(node); }
+            if (!isNew && cluster.IsServing(node)) { cluster.Terminate(node); }
             return Task.FromResult(isNew && cluster.IsServing(node));
         });
         await scene.HoldAsync(2000, 8000);

@@ -9,7 +9,9 @@ internal static class VerdictFaults
     // The members need this long to notice a fault, such as a link that drops all packets.
     private const int NoticeMilliseconds = 8000;
 
-    /// <summary>Kills a member that the verdict does not need, and demands that every shard serves without it.</summary>
+    /// <summary>
+    /// Kills a member that the verdict does not need, and demands that every shard serves without it.
+    /// </summary>
     /// <remarks>The faults that are in force stay so from before the verdict until after the demand.</remarks>
     public static async Task BelieveAsync(FaultScene scene)
     {
@@ -20,8 +22,8 @@ internal static class VerdictFaults
         if (cluster.Standstill.Running > 1) { await RealTime.PassAsync(NoticeMilliseconds, CancellationToken.None); }
 
         PlacementStatusResponse? status = await cluster.AskAsync(Rpcs.PlacementStatus, new() { WithSafety = true });
-        if (status?.Safety is not { } verdict || verdict.Findings.Any(static one => one.Level == "critical")) { return; }
-        if (verdict is { FaultTolerance: 0, Needed: [] }) { return; }
+        if (status?.Safety is not { } verdict || verdict is { FaultTolerance: 0, Needed: [] }) { return; }
+        if (verdict.Findings.Any(static finding => finding.Level == "critical")) { return; }
 
         // A member that is still in order is the harder test.
         MemberPlacement? victim = status.Members
