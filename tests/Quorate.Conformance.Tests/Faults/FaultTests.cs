@@ -115,10 +115,13 @@ public sealed class FaultTests(ITestOutputHelper output)
         // A node has one disk: one that can be filled, or one of which a power cut can be made.
         FaultNeeds other = possible[0].Needs.HasFlag(FaultNeeds.LoopDisk) ? FaultNeeds.SmallDisk : FaultNeeds.LoopDisk;
         possible = [.. possible.Where(fault => !fault.Needs.HasFlag(other))];
+
+        // Half of the rounds have a fault of the clients besides.
+        IEnumerable<RealFault> ofClients = possible.Where(static fault => fault.Kind == "clients").Take(seed % 2);
         return new FaultRoundOptions
         {
             Seed = seed,
-            Faults = [.. possible.Take(random.Next(1, 4))],
+            Faults = [.. possible.Take(random.Next(1, 4)).Union(ofClients)],
             Traffic = TimeSpan.FromSeconds(random.Next(40, 70)),
             Shape = ClusterShape.Draw(random),
         };

@@ -170,15 +170,13 @@ internal abstract class Load<TClient>(LoadScene scene, string protocol) : ILoad
 
         async Task<bool> TryAsync(Step step)
         {
-            if (await SucceedsAsync(TimeoutWithoutFaults, CancellationToken.None, async stop =>
-                await step(client ??= await ConnectAsync(index, members, isPatient: true, stop), random, stop)))
-            {
-                return true;
-            }
-
+            if (await SucceedsAsync(RunAsync, TimeoutWithoutFaults, CancellationToken.None)) { return true; }
             await DiscardAsync(client, hasCrashed: false);
             client = null;
             return false;
+
+            async Task RunAsync(CancellationToken stop) =>
+                await step(client ??= await ConnectAsync(index, members, isPatient: true, stop), random, stop);
         }
     }
 
@@ -194,7 +192,7 @@ internal abstract class Load<TClient>(LoadScene scene, string protocol) : ILoad
         CancellationToken life = scene.Life;
         TClient? client = null;
         await SucceedsAsync(
-            ReconnectAfter, life, async token => client = await ConnectAsync(index, members, isPatient: false, token));
+            async token => client = await ConnectAsync(index, members, isPatient: false, token), ReconnectAfter, life);
         if (client is null) { return; }
 
         for (var sinceProgress = Stopwatch.StartNew(); await TickAsync(phase, stop) && IsAlive(sinceProgress);)
@@ -202,7 +200,7 @@ internal abstract class Load<TClient>(LoadScene scene, string protocol) : ILoad
             for (int left = 1 + random.Next(MaxStepsPerTick); left > 0; left--)
             {
                 int chosen = random.Next(steps.Length);
-                if (!await SucceedsAsync(timeout, life, token => steps[chosen](client, random, token))) { break; }
+                if (!await SucceedsAsync(token => steps[chosen](client, random, token), timeout, life)) { break; }
                 if (chosen >= probes.Length) { continue; }
                 Interlocked.Increment(ref _progress);
                 sinceProgress.Restart();
@@ -225,7 +223,7 @@ internal abstract class Load<TClient>(LoadScene scene, string protocol) : ILoad
     }
 
     // Libraries throw all kinds of exceptions when connections break. A step that can never succeed fails its probe.
-    private async Task<bool> SucceedsAsync(TimeSpan timeout, CancellationToken life, Func<CancellationToken, Task> work)
+    private async Task<bool> SucceedsAsync(Func<CancellationToken, Task> work, TimeSpan timeout, CancellationToken life)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(life);
         patience.CancelAfter(timeout);
@@ -245,6 +243,6 @@ internal abstract class Load<TClient>(LoadScene scene, string protocol) : ILoad
     {
         if (client is null) { return; }
         await SucceedsAsync(
-            TimeoutWithoutFaults, CancellationToken.None, stop => CloseAsync(client, hasCrashed).WaitAsync(stop));
+            stop => CloseAsync(client, hasCrashed).WaitAsync(stop), TimeoutWithoutFaults, CancellationToken.None);
     }
 }
