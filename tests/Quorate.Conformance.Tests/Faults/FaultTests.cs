@@ -118,12 +118,14 @@ public sealed class FaultTests(ITestOutputHelper output)
         FaultNeeds other = possible[0].Needs.HasFlag(FaultNeeds.LoopDisk) ? FaultNeeds.SmallDisk : FaultNeeds.LoopDisk;
         possible = [.. possible.Where(fault => !fault.Needs.HasFlag(other))];
 
-        // Operations never run without a fault.
-        ILookup<bool, RealFault> isOperation = possible.ToLookup(static fault => fault.Row[0] == 'O');
+        // Operations never run without a fault. Half of the rounds have a fault of the clients besides.
+        IEnumerable<RealFault> faults = possible.Where(static fault => fault.Row[0] != 'O').Take(random.Next(1, 4));
+        IEnumerable<RealFault> operations = possible.Where(static fault => fault.Row[0] == 'O').Take(random.Next(3));
+        IEnumerable<RealFault> ofClients = possible.Where(static fault => fault.Kind == "clients").Take(seed % 2);
         return new FaultRoundOptions
         {
             Seed = seed,
-            Faults = [.. isOperation[false].Take(random.Next(1, 4)), .. isOperation[true].Take(random.Next(3))],
+            Faults = [.. faults.Union(operations).Union(ofClients)],
             Traffic = TimeSpan.FromSeconds(random.Next(40, 70)),
             Shape = ClusterShape.Draw(random),
         };
