@@ -144,7 +144,7 @@ public sealed partial class ReliabilityFactsTests
         Assert.Contains("| bugs | - | - | - | - |", lines);
         Assert.Contains("| runs | - | - |", lines);
         Assert.Equal(
-            [("P", 10), ("N", 13), ("C", 4), ("D", 18), ("O", 8), ("K", 5), ("L", 3), ("S", 2), ("X", 1)],
+            [("P", 10), ("N", 13), ("C", 4), ("D", 18), ("O", 10), ("K", 7), ("L", 3), ("S", 2), ("X", 1)],
             FaultCatalogue.All.GroupBy(row => row.Row[..1]).Select(group => (group.Key, group.Count())));
     }
 
