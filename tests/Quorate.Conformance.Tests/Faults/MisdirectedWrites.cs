@@ -45,6 +45,6 @@ internal static class MisdirectedWrites
             scene.Strike(since, isDetected);
         }
 
-        bool IsDetected() => cluster.HasSaid(node, said, "replica-damaged", "scrub-found", "exit-code=12");
+        bool IsDetected() => cluster.HasSaid(node, said, "replica-damaged", "scrub-found", " is damaged");
     }
 }

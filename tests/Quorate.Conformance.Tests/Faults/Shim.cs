@@ -37,10 +37,12 @@ internal sealed class Shim : IDisposable
     private const int ClockReadCount = 80;
     private const int PlaceToHang = 88;
     private const int FileToMisdirect = 96;
-    private const int HangCount = 104;
-    private const int MisdirectionCount = 112;
-    private const int RefusedDescriptorCount = 120;
-    private const int PathOfMisdirection = 128;
+    private const int CrashAtTable = 104;
+    private const int TableCrashCount = 112;
+    private const int HangCount = 120;
+    private const int MisdirectionCount = 128;
+    private const int RefusedDescriptorCount = 136;
+    private const int PathOfMisdirection = 144;
     private const int PathBytes = 4096;
     private const int Size = PathOfMisdirection + PathBytes;
 
@@ -89,6 +91,9 @@ internal sealed class Shim : IDisposable
     /// <summary>How often the server read a wall clock that was wrong.</summary>
     public long WrongClockReads => _orders.ReadInt64(ClockReadCount);
 
+    /// <summary>Kills at a write to a table so far.</summary>
+    public long TableCrashes => _orders.ReadInt64(TableCrashCount);
+
     /// <summary>Threads that were made to hang so far.</summary>
     public long Hangs => _orders.ReadInt64(HangCount);
 
@@ -108,6 +113,9 @@ internal sealed class Shim : IDisposable
 
     /// <summary>How often the kernel had no descriptor for a file or a connection.</summary>
     public long RefusedDescriptors => _orders.ReadInt64(RefusedDescriptorCount);
+
+    /// <summary>Kills the process at its next write to a table, or takes that back.</summary>
+    public void CrashAtTableWrite(bool isArmed) => _orders.Write(CrashAtTable, isArmed ? 1L : 0L);
 
     /// <summary>Makes the next thread that reaches a place hang forever. Null takes that back.</summary>
     public void Hang(HangPlace? place) => _orders.Write(PlaceToHang, (long)(place ?? 0));

@@ -44,6 +44,8 @@ struct orders {
     /* Orders for one call, and their answers. */
     int64_t place_to_hang;      /* The next thread that gets there hangs forever. */
     int64_t file_to_misdirect;  /* The next write to such a file goes to the wrong offset. */
+    int64_t crash_at_table;     /* The next write to a table kills the process. */
+    int64_t table_crashes;
     int64_t hangs;
     int64_t misdirections;
     int64_t refused_descriptors; /* Calls that failed with EMFILE. */
@@ -161,6 +163,10 @@ static int before_sync(int fd) {
 
 static int before_write(int fd) {
     maybe_hang(JOB_WRITE, "quorate-job");
+    if (orders->crash_at_table && has_extension(fd, ".sst") && take_order(&orders->crash_at_table, 1)) {
+        count(&orders->table_crashes);
+        kill(getpid(), SIGKILL);
+    }
     if (orders->calls_to_crash == 0 && orders->writes_to_fail == 0 && orders->write_delay_micros == 0) return 0;
     int depth = depth_of(fd);
     if (depth == 0) return 0;

@@ -20,7 +20,7 @@ internal static class MemberOperations
         scene.Strike(since, isSeen: true);
     }
 
-    /// <summary>The same, but the new member is killed when another one starts to send it a snapshot.</summary>
+    /// <summary>The same, but the new member is killed while it receives a snapshot.</summary>
     public static async Task InterruptSnapshotAsync(FaultScene scene)
     {
         await scene.HoldAsync(3000, 10_000);
@@ -28,23 +28,14 @@ internal static class MemberOperations
         using IDisposable? repair = scene.Stop.IsCancellationRequested ? null : cluster.TryBeginRepair();
         if (repair is null) { return; }
         int node = scene.AnyNode();
-        ServerProcess[] senders = [.. cluster.Servers.Where(server => server != cluster.Servers[node])];
-        int[] said = [.. cluster.Servers.Select(static server => server.Log.Length)];
-        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        foreach (ServerProcess sender in senders)
-        {
-            sender.Hears = line =>
-                _ = line.Contains("snapshot-started", StringComparison.Ordinal) && started.TrySetResult();
-        }
+        Shim shim = cluster.ShimOf(node);
+        (long since, long before) = (scene.Now, shim.TableCrashes);
+        using IDisposable expected = cluster.ExpectEnds(node);
 
-        long since = scene.Now;
-        cluster.ShimOf(node).DelaySyncs(TimeSpan.FromMilliseconds(30));
-        Task replacement = ReplaceAsync(scene, node);
-        bool isKilled = await Task.WhenAny(started.Task, replacement) == started.Task && cluster.Kill(node);
-        cluster.ShimOf(node).DelaySyncs(TimeSpan.Zero);
-        await replacement;
-        scene.Strike(
-            since, isKilled && said.Index().Any(log => cluster.HasSaid(log.Index, log.Item, "snapshot-gave-up")));
+        // The first table on an empty disk belongs to a snapshot.
+        await ReplaceAsync(scene, node, whenErased: () => shim.CrashAtTableWrite(isArmed: true));
+        shim.CrashAtTableWrite(isArmed: false);
+        scene.Strike(since, shim.TableCrashes > before);
     }
 
     /// <summary>The operator drains and removes the cluster's leader, and adds its machine again.</summary>
@@ -87,13 +78,14 @@ internal static class MemberOperations
 
     /// <summary>Erases a member's disk, replaces the member, and waits until the data is safe.</summary>
     /// <remarks>The caller holds the result of <see cref="FaultCluster.TryBeginRepair"/>.</remarks>
-    public static async Task ReplaceAsync(FaultScene scene, int node)
+    public static async Task ReplaceAsync(FaultScene scene, int node, Action? whenErased = null)
     {
         FaultCluster cluster = scene.Cluster;
         ulong old = 0;
         await UntilMemberAsync(scene, node, member => (old = member!.ID) != 0);
         using IDisposable down = cluster.KeepDown(node);
         cluster.Erase(node);
+        whenErased?.Invoke();
         scene.Note("erase-disk", node);
         string[] replace = ["member", "replace", cluster.Servers[node].Name];
         using (CancellationTokenSource? interruption = scene.SometimesInterrupt())
