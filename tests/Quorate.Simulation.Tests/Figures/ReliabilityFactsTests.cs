@@ -179,7 +179,9 @@ public sealed partial class ReliabilityFactsTests
                 .Where(file => Path.GetFileName(file) != "FaultCatalogue.cs")
                 .SelectMany(file => RowInSource().Matches(File.ReadAllText(file)).Select(match => match.Groups[1].Value)).Distinct(),
         ];
-        Assert.All(rows, row => Assert.Contains(FaultCatalogue.All, fault => fault.Row == row));
+
+        // The protocol S3 only looks like a row.
+        Assert.All(rows.Except(RealProtocol.Names), row => Assert.Contains(FaultCatalogue.All, fault => fault.Row == row));
     }
 
     [GeneratedRegex("\"([PNCDOKLSX][0-9]{1,2})\"")]
