@@ -45,8 +45,9 @@ internal sealed class CommandLine(string logFile, IReadOnlyDictionary<string, st
     public Task DemandAsync(string[] arguments, string input = "", params int[] codes) =>
         Eventually.HoldsAsync(async () =>
         {
+            string[] patient = Tool.Patient(ServerProcess.Binary, arguments);
             using var patience = new CancellationTokenSource(Eventually.Deadline);
-            Tool.Result result = await RunAsync(arguments, input, stop: patience.Token);
+            Tool.Result result = await RunAsync(patient, input, stop: patience.Token);
             if (!codes.Contains(result.ExitCode)) { result.Succeeded(); }
         });
 
