@@ -66,7 +66,8 @@ internal sealed class HttpTransport : ByteSource, IDisposable
         _socket?.ReadsInline = true;
         _socket?.SendsInline = true;
         _socket?.LimitUnsent(MaxUnsentBytes);
-        _timer = memory.Scheduler.CreateTimer(_ => Check(), null, CheckInterval, Timeout.InfiniteTimeSpan);
+        _timer = memory.Scheduler.CreateTimer(_ => Check(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer.Change(CheckInterval, Timeout.InfiniteTimeSpan); // Check needs the field, however soon it runs.
         _stopping = stops.Register(() =>
         {
             if (Volatile.Read(ref _isIdle)) { _gone.Cancel(); }

@@ -7,17 +7,21 @@ namespace Quorate.Node.Peers;
 internal sealed class PeerConnection : IDisposable
 {
     private readonly Socket _socket;
-    private readonly Timer _deadline;
+    private readonly ITimer _deadline;
     private int _isClosed;
     private long _lastReceivedAt = Environment.TickCount64;
 
     // The deadline covers connecting and the whole handshake, so a peer that sends one byte a second cannot prolong the
     // handshake.
-    public PeerConnection(Socket socket, TimeSpan deadline)
+    public PeerConnection(Socket socket, TimeSpan deadline, TimeProvider? time = null)
     {
         _socket = socket;
         Remote = "?";
-        _deadline = new Timer(static self => ((PeerConnection)self!).Close(), this, deadline, Timeout.InfiniteTimeSpan);
+
+        // The timer starts only once the field has it, because this thread may stall for longer than the deadline.
+        _deadline = (time ?? TimeProvider.System).CreateTimer(
+            static self => ((PeerConnection)self!).Close(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _deadline.Change(deadline, Timeout.InfiniteTimeSpan);
     }
 
     public Socket Socket => _socket;

@@ -103,7 +103,8 @@ public sealed class FaultTests(ITestOutputHelper output)
     {
         ILookup<bool, RealFault> possible =
             RealFaults.All.Where(isChosen).ToLookup(static fault => fault.Unavailable is null);
-        await DemandAsync(new() { Seed = 1, Faults = [.. possible[true]], Shape = new() { UsesDataLoop = usesDataLoop } });
+        await DemandAsync(
+            new() { Seed = 1, Faults = [.. possible[true]], Shape = new() { UsesDataLoop = usesDataLoop } });
         string[] untried = [.. possible[false].Select(static fault => $"{fault}: {fault.Unavailable}")];
         Assert.SkipWhen(untried.Length > 0, $"This machine cannot inject {string.Join("; ", untried)}");
     }

@@ -181,7 +181,8 @@ public sealed partial class ReliabilityFactsTests
         ];
 
         // The protocol S3 only looks like a row.
-        Assert.All(rows.Except(RealProtocol.Names), row => Assert.Contains(FaultCatalogue.All, fault => fault.Row == row));
+        Assert.All(
+            rows.Except(RealProtocol.Names), row => Assert.Contains(FaultCatalogue.All, fault => fault.Row == row));
     }
 
     [GeneratedRegex("\"([PNCDOKLSX][0-9]{1,2})\"")]

@@ -40,7 +40,8 @@ internal sealed class MemberLease : ShardObserver
     {
         (_owner, _keyspace, Shard, Id, _renewed) = (owner, keyspace, shard, id, renewed);
         (_renewAt, _busyAt) = (renewed + RenewalMilliseconds, renewed);
-        _timer = keyspace.Scheduler.CreateTimer(_ => Tick(), null, TickInterval, Timeout.InfiniteTimeSpan);
+        _timer = keyspace.Scheduler.CreateTimer(_ => Tick(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer.Change(TickInterval, Timeout.InfiniteTimeSpan); // Tick needs the field, however soon it runs.
     }
 
     /// <summary>The shard. A later keyspace of the same name has another one.</summary>
