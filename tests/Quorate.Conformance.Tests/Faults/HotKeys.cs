@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Google.Protobuf;
 using Quorate.Client.Calls;
-using Quorate.FrontDoors.Etcd.Protos;
 using StackExchange.Redis;
 using Xunit;
 
