@@ -100,6 +100,21 @@ public sealed partial class ReliabilityFactsTests
         Assert.Throws<JsonException>(() => ReliabilityFacts.Parse("""{"simulated":{"sruns":1}}"""));
     }
 
+    [Fact]
+    public void Each_protocol_has_its_own_runs_hours_and_operations()
+    {
+        var facts = new ReliabilityFacts();
+        facts.AddLine(
+            """{"protocol":"Redis","checkers":["queue"],"passed":2,"failed":0,"minutes":60,"operations":900}""");
+        facts = ReliabilityFacts.Parse(facts.ToJson());
+        const string Line =
+            """{"protocol":"Redis","checkers":["set"],"passed":1,"failed":1,"minutes":30,"operations":600}""";
+        facts.AddLine(Line);
+        Assert.Equal(["3 (and 1 failed)", "1.5", "1,500", "queue, set"], CellsAfter(facts, "Redis"));
+        Assert.Equal(["-", "-", "-", "-"], CellsAfter(facts, "Kafka"));
+        Assert.Throws<JsonException>(() => facts.AddLine(Line.Replace("Redis", "FTP", StringComparison.Ordinal)));
+    }
+
     // Goal: times and runs are recorded for each scenario by itself, not as a mean over all kinds of runs.
     [Fact]
     public void Each_scenario_has_its_own_times_and_runs()
@@ -129,7 +144,7 @@ public sealed partial class ReliabilityFactsTests
         Assert.Contains("| bugs | - | - | - | - |", lines);
         Assert.Contains("| runs | - | - |", lines);
         Assert.Equal(
-            [("P", 10), ("N", 13), ("C", 4), ("D", 18), ("O", 8), ("K", 5), ("L", 3), ("S", 2), ("X", 1)],
+            [("P", 10), ("N", 13), ("C", 4), ("D", 18), ("O", 10), ("K", 7), ("L", 3), ("S", 2), ("X", 1)],
             FaultCatalogue.All.GroupBy(row => row.Row[..1]).Select(group => (group.Key, group.Count())));
     }
 
@@ -164,7 +179,10 @@ public sealed partial class ReliabilityFactsTests
                 .Where(file => Path.GetFileName(file) != "FaultCatalogue.cs")
                 .SelectMany(file => RowInSource().Matches(File.ReadAllText(file)).Select(match => match.Groups[1].Value)).Distinct(),
         ];
-        Assert.All(rows, row => Assert.Contains(FaultCatalogue.All, fault => fault.Row == row));
+
+        // The protocol S3 only looks like a row.
+        Assert.All(
+            rows.Except(RealProtocol.Names), row => Assert.Contains(FaultCatalogue.All, fault => fault.Row == row));
     }
 
     [GeneratedRegex("\"([PNCDOKLSX][0-9]{1,2})\"")]
