@@ -59,6 +59,16 @@ public sealed class HandOverTests
         Assert.Equal(1, cluster.Reported["disk-recovered"]);
     }
 
+    [Fact]
+    public void A_leader_whose_background_job_hangs_hands_over()
+    {
+        using var cluster = SimCluster.Start(1, new SimOptions { ClusterGroup = true, PlacesCopies = true });
+        cluster.RunUntil(c => c.Now >= 20_000_000 && c.LeaderOf(ShardId.First) is not null, TimeSpan.FromSeconds(30));
+        SimNode leader = cluster.LeaderOf(ShardId.First)!;
+        leader.Do(static core => core.HasStalledJob = true);
+        cluster.RunUntil(c => c.LeaderOf(ShardId.First) is { } now && now != leader, TimeSpan.FromSeconds(15));
+    }
+
     // Goal: the stalled member cannot vote, so without a quorum of others it stays the leader and serves reads.
     [Fact]
     public void A_leader_whose_disk_stalls_stays_if_no_other_could_be_elected()
