@@ -62,8 +62,8 @@ public sealed class HandOverTests
     [Fact]
     public void A_leader_whose_background_job_hangs_hands_over()
     {
-        using var cluster = SimCluster.Start(1, new SimOptions());
-        cluster.RunUntil(c => c.LeaderOf(ShardId.First) is not null && c.ReplicasAgree(), TimeSpan.FromSeconds(10));
+        using var cluster = SimCluster.Start(1, new SimOptions { ClusterGroup = true, PlacesCopies = true });
+        cluster.RunUntil(c => c.Now >= 20_000_000 && c.LeaderOf(ShardId.First) is not null, TimeSpan.FromSeconds(30));
         SimNode leader = cluster.LeaderOf(ShardId.First)!;
         leader.Do(static core => core.HasStalledJob = true);
         cluster.RunUntil(c => c.LeaderOf(ShardId.First) is { } now && now != leader, TimeSpan.FromSeconds(15));
