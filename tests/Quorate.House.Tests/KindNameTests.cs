@@ -37,6 +37,7 @@ public sealed partial class KindNameTests
         "src/Quorate/Cli/Suggestions.cs", // These three add or suggest the commands and the lessons of kinds.
         "src/Quorate/CommandLine.cs",
         "src/Quorate/Lab/Lessons/Trials/Trial.cs",
+        "src/Quorate/Lab/Load/LoadTable.cs", // It lists the load of each kind.
         "src/Quorate/Lab/Transfers/TransferBank.cs", // Its transactions span four kinds.
         "src/Quorate/Migrate/MigrateCommand.cs", // It adds the commands of kinds.
     ];

@@ -22,13 +22,16 @@ internal sealed class Findings(History history, CheckOptions options)
         if (_violations.Any(v => v.Rule == rule)) { return; }
         var bars = new List<DiagramBar>();
         var shown = new List<HistoryOperation>();
+        var labels = new List<string>();
         foreach ((HistoryOperation operation, string label) in operations)
         {
             if (shown.Contains(operation)) { continue; }
             shown.Add(operation);
+            labels.Add(label);
             bars.Add(DiagramBar.Of(operation, label));
         }
 
-        _violations.Add(new Violation(rule, $"{message}\n\n{TimeDiagram.Draw(bars, history.Faults, options.Width)}", shown));
+        string diagram = TimeDiagram.Draw(bars, history.Faults, options.Width);
+        _violations.Add(new(rule, $"{message}\n\n{diagram}", shown) { Sentence = message, Labels = labels });
     }
 }

@@ -26,6 +26,9 @@ public sealed record Violation(string Rule, string Text, IReadOnlyList<HistoryOp
     /// sentence separately.
     /// </summary>
     public string Sentence { get; init; } = "";
+
+    /// <summary>A label for each of the operations, or none if the model does not provide them separately.</summary>
+    public IReadOnlyList<string> Labels { get; init; } = [];
 }
 
 /// <summary>The result of checking a history, with statistics that show how much was checked.</summary>

@@ -3,7 +3,7 @@ using Quorate.Checking.Checkers;
 
 namespace Quorate.Checking.Live;
 
-/// <summary>The result of checking a set of keys for linearizability.</summary>
+/// <summary>The result of checking a set of keys.</summary>
 /// <param name="Answered">The number of successful operations that were checked.</param>
 /// <param name="Unknown">The number of operations with an unknown outcome.</param>
 /// <param name="IsUndecided">True if a linearization search reached its limit on explored states.</param>
@@ -13,21 +13,21 @@ internal readonly record struct KeyCheckResult(int Answered, int Unknown, bool I
     public static KeyCheckResult operator +(KeyCheckResult left, KeyCheckResult right) =>
         new(left.Answered + right.Answered, left.Unknown + right.Unknown, left.IsUndecided || right.IsUndecided);
 
-    /// <summary>Checks the operations of each key for linearizability.</summary>
+    /// <summary>Checks the operations of each key.</summary>
+    /// <param name="model">What they mean.</param>
     /// <param name="operations">All operations on the keys.</param>
     /// <param name="withEventualReads">
     /// True to check eventually consistent reads too, as if they were linearizable.
     /// </param>
-    /// <param name="failing">Receives the operations of each key that is not linearizable.</param>
+    /// <param name="failing">Receives the operations of each key that violates the model.</param>
     public static KeyCheckResult Check(
-        LoadOperation[] operations, bool withEventualReads, List<LoadOperation[]> failing)
+        LoadModel model, LoadOperation[] operations, bool withEventualReads, List<LoadOperation[]> failing)
     {
         LoadOperation[] included = withEventualReads ? operations : [.. operations.Where(static operation => operation.Request.Kind != LoadKind.Eventual)];
-        int maxStates = new CheckOptions().MaxStates;
         bool isUndecided = false;
         foreach (IGrouping<int, LoadOperation> key in included.GroupBy(static operation => operation.Request.Key))
         {
-            switch (RegisterCheck.Decide([.. key.Select(static operation => operation.ToRegister()).OfType<RegisterOperation>()], maxStates).Kind)
+            switch (model.Decide(key))
             {
                 case VerdictKind.Violated: failing.Add([.. key]); break;
                 case VerdictKind.Undecided: isUndecided = true; break;
@@ -45,21 +45,16 @@ internal readonly record struct KeyCheckResult(int Answered, int Unknown, bool I
     /// Returns the simplest counterexample among the earliest failing keys (at most eight). It prefers a counterexample
     /// with few operations, and prefers a read of a stale value to a read that found no value.
     /// </summary>
-    /// <param name="failing">The operations of each key that is not linearizable.</param>
+    /// <param name="model">What the operations mean.</param>
+    /// <param name="failing">The operations of each key that violates the model.</param>
     /// <param name="faults">The faults injected during the run.</param>
-    public static Violation Explain(IEnumerable<LoadOperation[]> failing, IReadOnlyList<LoadFault> faults)
+    public static Violation Explain(
+        LoadModel model, IEnumerable<LoadOperation[]> failing, IReadOnlyList<LoadFault> faults)
     {
         const int MaxCandidates = 8;
-        return failing.OrderBy(static key => key[0].Request.Key / LoadPlan.KeysPerSet).ThenBy(static key => key.Length).Take(MaxCandidates).Select(key =>
-        {
-            var history = new History();
-            foreach (HistoryEvent line in faults.SelectMany(static fault => fault.ToHistory()).Concat(key.SelectMany(static operation => operation.ToHistory())))
-            {
-                history.Add(line);
-            }
-
-            return Models.Register.Check(history, new()).Violations[0];
-        }).MinBy(static violation => violation.Operations.Count + (violation.Operations.Any(IsEmptyRead) ? 2 : 0))!;
+        return failing.OrderBy(static key => key[0].Request.Key / LoadPlan.KeysPerSet).ThenBy(static key => key.Length)
+            .Take(MaxCandidates).Select(key => model.Check(key, faults).Violations[0])
+            .MinBy(static violation => violation.Operations.Count + (violation.Operations.Any(IsEmptyRead) ? 2 : 0))!;
 
         static bool IsEmptyRead(HistoryOperation operation) =>
             operation is { Function: "read", Completion: { Type: HistoryEventType.Ok, Value.ValueKind: JsonValueKind.Undefined } };

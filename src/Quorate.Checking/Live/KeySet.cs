@@ -2,8 +2,7 @@ namespace Quorate.Checking.Live;
 
 /// <summary>
 /// Ten keys that the generated workload (<see cref="LoadPlan"/>) used at the same time, and all operations on those
-/// keys. <see cref="LiveChecker"/> checks each key set for linearizability independently. The state lock of the checker
-/// guards this object.
+/// keys. <see cref="LiveChecker"/> checks each key set independently. Its state lock guards this object.
 /// </summary>
 internal sealed class KeySet
 {
@@ -26,8 +25,8 @@ internal sealed class KeySet
     /// <summary>True if any operation is an eventually consistent read.</summary>
     public bool HasEventualReads { get; private set; }
 
-    /// <summary>The number of operations.</summary>
-    public int Count => _operations.Count;
+    /// <summary>The number of operations, and of the records that they have read.</summary>
+    public int Count { get; private set; }
 
     /// <summary>The result of the last check.</summary>
     public KeyCheckResult Result { get; private set; }
@@ -39,6 +38,7 @@ internal sealed class KeySet
     public void Add(LoadOperation operation)
     {
         _operations.Add(operation);
+        Count++;
         Changes++;
         _inFlight++;
         HasEventualReads |= operation.Request.Kind == LoadKind.Eventual;
@@ -52,6 +52,7 @@ internal sealed class KeySet
     public long Complete(LoadOperation operation, in LoadResponse answer, long now)
     {
         operation.Complete(answer, now);
+        Count += answer.Records?.Count ?? 0;
         Changes++;
         _inFlight--;
         if (answer.Outcome != LoadOutcome.Ok || operation.Request.Kind == LoadKind.Linearizable) { return 0; }

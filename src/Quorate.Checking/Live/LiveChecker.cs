@@ -6,17 +6,19 @@ using Quorate.Checking.Checkers;
 namespace Quorate.Checking.Live;
 
 /// <summary>
-/// Checks a running workload for linearizability. The results appear on the dashboard of the lab, Quorate's interactive
+/// Checks a running workload against a model. The results appear on the dashboard of the lab, Quorate's interactive
 /// fault-injection tool. The workload reports each request before sending it and each response after receiving it, and
 /// calls <see cref="Check"/> periodically. Times are microseconds since the start of the run. Thread-safe.
 /// </summary>
 /// <param name="faults">Returns the faults injected so far, for diagrams and histories.</param>
-public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
+/// <param name="model">What the requests mean. Default: linearizable registers.</param>
+public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults, LoadModel? model = null)
 {
     // The number of operations to retain, which take about 100 MB. Older operations are discarded once they are
     // checked.
     private const int MaxRetained = 1_000_000;
 
+    private readonly LoadModel _model = model ?? LoadModel.Register;
     private readonly Lock _checkLock = new();
     private readonly Lock _stateLock = new();
     private readonly SortedDictionary<int, KeySet> _sets = [];
@@ -24,12 +26,12 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
     // Each client's process number in the history. As in Jepsen, it changes after every unknown outcome.
     private readonly List<int> _processes = [];
     private readonly LoadStatistics _statistics = new();
+    private readonly HashSet<int> _unverifiedKeys = [];
     private int _lastProcess;
-    private int _retained;
     private KeyCheckResult _discardedResult;
     private int _staleReads;
     private long _maxStaleness;
-    private (int Read, int Keys) _finalReads;
+    private int _keysToVerify;
     private Violation? _violation;
 
     /// <summary>True if a violation was found. Checking then stops until <see cref="Reset"/>.</summary>
@@ -73,14 +75,17 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
             {
                 // A final read finds no key set if the history of its key was discarded. Such a read is not checked.
                 set = new();
-                if (!request.IsFinalRead) { _sets.Add(number, set); }
+                if (!request.IsFinalRead)
+                {
+                    _sets.Add(number, set);
+                    DiscardOldSets();
+                }
             }
 
             while (_processes.Count <= request.Client) { _processes.Add(++_lastProcess); }
             var operation = new LoadOperation(set, request, node, _processes[request.Client], now);
             set.Add(operation);
             _statistics.RecordRequest(request.Kind, now);
-            if (++_retained > MaxRetained) { DiscardOldSets(); }
             return operation;
         }
     }
@@ -96,11 +101,15 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
         lock (_stateLock)
         {
             long staleness = operation.Set.Complete(operation, response, now);
-            _statistics.RecordCompletion(operation, staleness > 0);
+            _statistics.RecordCompletion(
+                operation.Request.Kind, operation.Node, response.Outcome, operation.Invoked, now, staleness > 0);
             if (staleness > 0) { _staleReads++; }
             _maxStaleness = Math.Max(_maxStaleness, staleness);
             if (response.Outcome == LoadOutcome.Unknown) { _processes[operation.Request.Client] = ++_lastProcess; }
-            if (operation.Request.IsFinalRead && response.Outcome == LoadOutcome.Ok) { _finalReads.Read++; }
+            if (operation.Request.IsFinalRead && _model.EndsFinalRead(response))
+            {
+                _unverifiedKeys.Remove(operation.Request.Key);
+            }
         }
     }
 
@@ -121,7 +130,9 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
         lock (_stateLock)
         {
             ImmutableArray<int> keys = [.. _sets.Values.SelectMany(static set => set.Keys).Where(k => k >= firstKey)];
-            _finalReads = (0, keys.Length);
+            _unverifiedKeys.Clear();
+            _unverifiedKeys.UnionWith(keys);
+            _keysToVerify = keys.Length;
             return keys;
         }
     }
@@ -139,8 +150,9 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
             }
 
             List<LoadOperation[]> failing = [];
-            KeyCheckResult[] results = [.. snapshots.Select(snapshot => KeyCheckResult.Check(snapshot.Operations, withEventualReads: false, failing))];
-            Violation? violation = failing.Count == 0 ? null : KeyCheckResult.Explain(failing, faults());
+            KeyCheckResult[] results =
+                [.. snapshots.Select(one => KeyCheckResult.Check(_model, one.Operations, false, failing))];
+            Violation? violation = failing.Count == 0 ? null : KeyCheckResult.Explain(_model, failing, faults());
             lock (_stateLock)
             {
                 for (int i = 0; i < snapshots.Count; i++)
@@ -168,9 +180,9 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
         List<LoadOperation[]> failing = [];
         foreach (LoadOperation[] snapshot in snapshots)
         {
-            sum += KeyCheckResult.Check(snapshot, withEventualReads: true, failing);
+            sum += KeyCheckResult.Check(_model, snapshot, withEventualReads: true, failing);
         }
-        return ToJson(sum, failing.Count == 0 ? null : KeyCheckResult.Explain(failing, faults()));
+        return ToJson(sum, failing.Count == 0 ? null : KeyCheckResult.Explain(_model, failing, faults()));
     }
 
     /// <summary>
@@ -184,8 +196,7 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
             lock (_stateLock)
             {
                 _sets.Clear();
-                (_retained, _discardedResult, _staleReads, _maxStaleness, _finalReads, _violation) =
-                    (0, default, 0, 0, default, null);
+                (_discardedResult, _staleReads, _maxStaleness, _keysToVerify, _violation) = (default, 0, 0, 0, null);
             }
         }
     }
@@ -203,7 +214,11 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
             if (sum == default && _violation is null) { return; }
             JsonObject verdict = ToJson(sum, _violation);
             (verdict["old"], verdict["oldest"]) = (_staleReads, _maxStaleness / 1000);
-            if (_finalReads.Keys > 0) { verdict["again"] = new JsonArray(_finalReads.Read, _finalReads.Keys); }
+            if (_keysToVerify > 0)
+            {
+                verdict["again"] = new JsonArray(_keysToVerify - _unverifiedKeys.Count, _keysToVerify);
+            }
+
             scene["verdict"] = verdict;
         }
     }
@@ -222,10 +237,9 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
 
         // Final reads occur much later than the other operations of their key set. Sort the operations, because the
         // events of each process must be in time order.
-        operations.Sort(static (a, b) => a.Invoked.CompareTo(b.Invoked));
-        using var writer = new HistoryWriter(stream, Models.Register.Name, metadata);
-        foreach (HistoryEvent line in faults().SelectMany(static fault => fault.ToHistory())) { writer.Write(line); }
-        foreach (HistoryEvent line in operations.SelectMany(static operation => operation.ToHistory())) { writer.Write(line); }
+        operations = [.. operations.OrderBy(static operation => operation.Invoked)];
+        using var writer = new HistoryWriter(stream, _model.Checker.Name, metadata);
+        foreach (HistoryEvent line in _model.ToHistory(operations, faults())) { writer.Write(line); }
     }
 
     private JsonObject ToJson(KeyCheckResult sum, Violation? violation)
@@ -241,10 +255,12 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
         return json;
     }
 
-    private static string SummaryOf(KeyCheckResult sum, Violation? violation) =>
+    private string SummaryOf(KeyCheckResult sum, Violation? violation) =>
         violation is not null ? $"VIOLATED: {violation.Rule}"
         : sum.IsUndecided ? "undecided"
-        : string.Create(CultureInfo.InvariantCulture, $"linearizable so far: {sum.Answered:N0} operation{(sum.Answered == 1 ? "" : "s")}");
+        : string.Create(
+            CultureInfo.InvariantCulture,
+            $"{_model.Promise} so far: {sum.Answered:N0} operation{(sum.Answered == 1 ? "" : "s")}");
 
     private KeyCheckResult TotalResult() =>
         _sets.Values.Aggregate(_discardedResult, static (sum, set) => sum + set.Result);
@@ -253,9 +269,10 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
     // receive requests.
     private void DiscardOldSets()
     {
-        while (_retained > MaxRetained && _sets.Count > 2 && _sets.First() is { Value.IsFullyChecked: true } oldest)
+        int retained = _sets.Values.Sum(static set => set.Count);
+        while (retained > MaxRetained && _sets.Count > 2 && _sets.First() is { Value.IsFullyChecked: true } oldest)
         {
-            _retained -= oldest.Value.Count;
+            retained -= oldest.Value.Count;
             _discardedResult += oldest.Value.Result;
             _sets.Remove(oldest.Key);
         }

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Quorate.Checking.Checkers;
 
 namespace Quorate.Checking.Live;
@@ -24,12 +23,21 @@ public enum LoadOutcome
 /// <param name="Value">
 /// The value that a read returned: 0 if the key has no value, or -1 for a value that the workload never wrote.
 /// </param>
-/// <param name="Revision">The revision of the write, or of the value that was read. 0 if there is none.</param>
-public readonly record struct LoadResponse(LoadOutcome Outcome, int Value = 0, long Revision = 0);
+/// <param name="Revision">
+/// The revision of the write or of the value that was read, or the offset of a new record. 0 if there is none.
+/// </param>
+public readonly record struct LoadResponse(LoadOutcome Outcome, int Value = 0, long Revision = 0)
+{
+    /// <summary>What a read of a log has returned.</summary>
+    public IReadOnlyList<(long Offset, int Value)>? Records { get; init; }
+
+    /// <summary>True if a queue has flagged the message as one that it may have delivered before.</summary>
+    public bool IsRedelivered { get; init; }
+}
 
 /// <summary>
-/// A request of the generated workload, with its times and outcome. Only the linearizability checker
-/// (<see cref="LiveChecker"/>) creates and updates it.
+/// A request of the generated workload, with its times and outcome. Only <see cref="LiveChecker"/> creates and updates
+/// it.
 /// </summary>
 public sealed class LoadOperation
 {
@@ -85,17 +93,4 @@ public sealed class LoadOperation
             Returned = isOk ? Returned : long.MaxValue,
         };
     }
-
-    /// <summary>Converts the operation to history events.</summary>
-    internal IEnumerable<HistoryEvent> ToHistory()
-    {
-        string function = Request.Kind == LoadKind.Write ? "write" : "read";
-        string key = LoadPlan.NameOf(Request.Key);
-        yield return HistoryEvent.Create(Process, HistoryEventType.Invoke, function, Invoked, key, ToJsonValue(Request.Value));
-        if (Response.Outcome == LoadOutcome.Open) { yield break; }
-        HistoryEventType type = Response.Outcome switch { LoadOutcome.Ok => HistoryEventType.Ok, LoadOutcome.Refused => HistoryEventType.Fail, _ => HistoryEventType.Info };
-        yield return HistoryEvent.Create(Process, type, function, Returned, key, ToJsonValue(Response.Value));
-    }
-
-    private static JsonValue? ToJsonValue(int value) => value == 0 ? null : JsonValue.Create(value);
 }

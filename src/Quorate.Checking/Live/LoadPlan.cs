@@ -6,10 +6,10 @@ namespace Quorate.Checking.Live;
 /// <summary>The type of a request of the generated workload (the load).</summary>
 public enum LoadKind
 {
-    /// <summary>Sets a key.</summary>
+    /// <summary>Sets a key, or appends to a log or a queue.</summary>
     Write,
 
-    /// <summary>A linearizable read.</summary>
+    /// <summary>A linearizable read, or any read of a log or a queue.</summary>
     Linearizable,
 
     /// <summary>A read of the target node's local state, which may be stale.</summary>
@@ -24,7 +24,14 @@ public enum LoadKind
 /// <param name="IsFinalRead">
 /// True for the final read of a key that is no longer in use, which checks that acknowledged writes survived.
 /// </param>
-public readonly record struct LoadRequest(int Client, int Key, LoadKind Kind, int Value = 0, bool IsFinalRead = false);
+public readonly record struct LoadRequest(int Client, int Key, LoadKind Kind, int Value = 0, bool IsFinalRead = false)
+{
+    /// <summary>The number of the key's set.</summary>
+    public int Set => Key / LoadPlan.KeysPerSet;
+
+    /// <summary>The offset at which a read of a log starts.</summary>
+    public long Offset { get; init; }
+}
 
 /// <summary>
 /// Generates the workload of the lab, Quorate's interactive fault-injection tool, for both real and simulated clusters.
@@ -32,7 +39,8 @@ public readonly record struct LoadRequest(int Client, int Key, LoadKind Kind, in
 /// (Herlihy and Wing, 1990), so checking the short history of each key suffices to check a long run. Not thread-safe.
 /// </summary>
 /// <param name="random">The source of all random choices.</param>
-public sealed class LoadPlan(Prng random)
+/// <param name="model">Says how many keys of a set are used. Default: linearizable registers.</param>
+public sealed class LoadPlan(Prng random, LoadModel? model = null)
 {
     /// <summary>The number of keys in use at a time.</summary>
     public const int KeysPerSet = 10;
@@ -46,9 +54,11 @@ public sealed class LoadPlan(Prng random)
     /// </summary>
     public const long TimeoutMicros = 1_000_000;
 
+    private readonly LoadModel _model = model ?? LoadModel.Register;
     private readonly Queue<int> _finalReads = new();
     private int _keySet = -1;
     private long _keySetEnd;
+    private int _requestsOfSet;
     private int _lastValue;
 
     /// <summary>True while final reads are queued. Final reads are sent even if the workload is turned off.</summary>
@@ -69,13 +79,14 @@ public sealed class LoadPlan(Prng random)
             return new(client, finalKey, LoadKind.Linearizable, IsFinalRead: true);
         }
 
-        if (now >= _keySetEnd)
+        if (now >= _keySetEnd || ++_requestsOfSet >= _model.MaxRequestsPerSet)
         {
             _keySet++;
+            _requestsOfSet = 0;
             _keySetEnd = now + KeySetMicros;
         }
 
-        int key = _keySet * KeysPerSet + random.Below(KeysPerSet);
+        int key = _keySet * KeysPerSet + random.Below(_model.KeysInUse);
         return random.Chance(1, 2)
             ? new(client, key, LoadKind.Write, ++_lastValue)
             : new(client, key, settings.HasEventualReads ? LoadKind.Eventual : LoadKind.Linearizable);

@@ -12,8 +12,17 @@ public sealed record LoadSettings
     /// <summary>The value of <see cref="TargetNode"/> that allows any node.</summary>
     public const string AnyNode = "any";
 
+    /// <summary>The load that runs unless another one is named.</summary>
+    public const string DefaultName = "etcd";
+
     private const int MaxClients = 64;
     private const int MaxRate = 1000;
+
+    /// <summary>Which load runs: that of a protocol, or the transfers. The lab has the list of names.</summary>
+    public string Name { get; init; } = DefaultName;
+
+    /// <summary>True if some writes are acknowledged without being sent, to show that the check can fail.</summary>
+    public bool HasPlantedBug { get; init; }
 
     /// <summary>True while the clients send requests.</summary>
     public bool IsOn { get; init; }
@@ -40,11 +49,13 @@ public sealed record LoadSettings
     /// <summary>Returns the JSON form.</summary>
     public JsonObject ToJson() => new()
     {
+        ["name"] = Name,
         ["on"] = IsOn,
         ["clients"] = Clients,
         ["rate"] = Rate,
         ["reads"] = HasEventualReads ? "eventual" : "linearizable",
         ["ask"] = TargetNode,
+        ["bug"] = HasPlantedBug,
     };
 
     /// <summary>Returns these settings with the changes applied.</summary>
@@ -68,8 +79,17 @@ public sealed record LoadSettings
                 case "on" when value.ValueKind is JsonValueKind.True or JsonValueKind.False:
                     changed = changed with { IsOn = value.GetBoolean() };
                     break;
-                case "on":
+                case "bug" when value.ValueKind is JsonValueKind.True or JsonValueKind.False:
+                    changed = changed with { HasPlantedBug = value.GetBoolean() };
+                    break;
+                case "on" or "bug":
                     ReportInvalid("true or false");
+                    break;
+                case "name" when value.ValueKind == JsonValueKind.String:
+                    changed = changed with { Name = Truncate(value.GetString()!) };
+                    break;
+                case "name":
+                    ReportInvalid($"the name of a load, such as {DefaultName}");
                     break;
                 case "clients" when TryGetInRange(MaxClients, out int clients):
                     changed = changed with { Clients = clients };
@@ -98,8 +118,8 @@ public sealed record LoadSettings
                 case "at" or "do" or "in": // These fields belong to the enclosing step or request.
                     break;
                 default:
-                    problems.Add(
-                        $"load: unknown field '{Truncate(member.Name)}'. Use on, clients, rate, reads or ask.");
+                    problems.Add($"load: unknown field '{Truncate(member.Name)}'. "
+                        + "Use name, on, clients, rate, reads, ask or bug.");
                     break;
             }
 

@@ -6,10 +6,9 @@ namespace Quorate.Checking.Live;
 /// <summary>
 /// The statistics of a generated workload, for the dashboard: counts, latencies, each node's outcomes in the last
 /// minute, and availability gaps. A gap is an interval of at least 300 ms in which writes or linearizable reads were
-/// waiting and none succeeded. If a write is waiting, only a successful write ends the gap. The state lock of
-/// <see cref="LiveChecker"/> guards this object.
+/// waiting and none succeeded. If a write is waiting, only a successful write ends the gap. Not thread-safe.
 /// </summary>
-internal sealed class LoadStatistics
+public sealed class LoadStatistics
 {
     private const long BucketMicros = 500_000;
     private const int BucketCount = 120;
@@ -41,21 +40,24 @@ internal sealed class LoadStatistics
     }
 
     /// <summary>Records a completion.</summary>
-    /// <param name="operation">The completed operation.</param>
+    /// <param name="kind">The type of the request.</param>
+    /// <param name="node">Its target.</param>
+    /// <param name="outcome">Its outcome.</param>
+    /// <param name="invoked">The time of the request.</param>
+    /// <param name="now">The time of the response.</param>
     /// <param name="isStale">True for an eventually consistent read that returned a stale value.</param>
-    public void RecordCompletion(LoadOperation operation, bool isStale)
+    public void RecordCompletion(
+        LoadKind kind, string node, LoadOutcome outcome, long invoked, long now, bool isStale = false)
     {
-        long now = operation.Returned;
-        LoadKind kind = operation.Request.Kind;
-        LoadOutcome outcome = operation.Response.Outcome;
         if (!_kinds.TryGetValue(kind, out KindStatistics? counts)) { _kinds.Add(kind, counts = new()); }
-        counts.Add(outcome, now - operation.Invoked);
-        if (!_buckets.TryGetValue(now / BucketMicros, out SortedDictionary<string, int[]>? bucket)) { _buckets.Add(now / BucketMicros, bucket = new(StringComparer.Ordinal)); }
-        if (!bucket.TryGetValue(operation.Node, out int[]? outcomes))
+        counts.Add(outcome, now - invoked);
+        if (!_buckets.TryGetValue(now / BucketMicros, out SortedDictionary<string, int[]>? bucket))
         {
-            bucket.Add(operation.Node, outcomes = new int[4]);
+            DropOldBuckets(now);
+            _buckets.Add(now / BucketMicros, bucket = new(StringComparer.Ordinal));
         }
 
+        if (!bucket.TryGetValue(node, out int[]? outcomes)) { bucket.Add(node, outcomes = new int[4]); }
         outcomes[outcome switch { LoadOutcome.Ok => 0, LoadOutcome.Refused => 1, _ => 2 }]++;
         if (isStale) { outcomes[3]++; }
         if (kind == LoadKind.Linearizable && outcome == LoadOutcome.Ok && !_gapHasWrite) { EndGap(now, -1); }
@@ -70,7 +72,7 @@ internal sealed class LoadStatistics
     /// <summary>Returns the <c>load</c> field of the JSON document that the dashboard renders.</summary>
     public JsonObject ToJson(LoadSettings settings, long now)
     {
-        while (_buckets.Count > 0 && _buckets.Keys.First() <= now / BucketMicros - BucketCount) { _buckets.Remove(_buckets.Keys.First()); }
+        DropOldBuckets(now);
         JsonObject json = settings.ToJson();
         json["by"] = new JsonObject(_kinds.Select(static kind => KeyValuePair.Create(NameOf(kind.Key), (JsonNode?)kind.Value.ToJson())));
         json["spans"] = new JsonObject(_buckets.Select(static bucket => KeyValuePair.Create(
@@ -84,6 +86,12 @@ internal sealed class LoadStatistics
 
     /// <summary>Converts microseconds to the seconds that the dashboard uses.</summary>
     public static double ToSeconds(long micros) => Math.Round(micros / 1e6, 6);
+
+    private void DropOldBuckets(long now)
+    {
+        long last = (now / BucketMicros) - BucketCount;
+        while (_buckets.Count > 0 && _buckets.Keys.First() <= last) { _buckets.Remove(_buckets.Keys.First()); }
+    }
 
     private void EndGap(long now, long waitingSince)
     {

@@ -4,13 +4,13 @@ using Quorate.Checking.Checkers;
 namespace Quorate.Checking.Live;
 
 /// <summary>
-/// Converts a linearizability violation to JSON for the dashboard's timeline: the clients' operations and the faults as
+/// Converts a violation to JSON for the dashboard's timeline: the clients' operations and the faults as
 /// bars, and sentences that explain the contradiction.
 /// </summary>
 internal static class ViolationDiagram
 {
     /// <summary>Returns the <c>picture</c> field of a verdict.</summary>
-    /// <param name="violation">A violation of a register whose values are unique.</param>
+    /// <param name="violation">A violation of a <see cref="LoadModel"/>.</param>
     /// <param name="faults">
     /// The injected faults. Only faults that overlap the time range of the operations are drawn.
     /// </param>
@@ -19,12 +19,21 @@ internal static class ViolationDiagram
         HistoryOperation[] operations = [.. violation.Operations.OrderBy(static operation => operation.Invoked)];
         long first = operations[0].Invoked;
         long last = operations.Max(static operation => operation.IsUnknown ? operation.Invoked : operation.Returned);
-        (HistoryOperation offending, string[] order) = FindContradiction(operations);
+        Dictionary<HistoryOperation, string> labels = violation.Operations.Zip(violation.Labels).ToDictionary();
+
+        // Only the register model leaves the labels and the order to its caller.
+        (HistoryOperation offending, string[] order) =
+            labels.Count == 0 ? FindContradiction(operations) : (violation.Operations[^1], []);
         return new JsonObject
         {
             ["sentence"] = UseClientWording(violation.Sentence),
             ["operations"] = new JsonArray([.. operations.Select(operation => Bar(
-                new JsonObject { ["client"] = $"client {operation.Process}", ["text"] = RegisterExplanation.LabelOf(operation), ["isOdd"] = operation == offending },
+                new JsonObject
+                {
+                    ["client"] = $"client {operation.Process}",
+                    ["text"] = labels.GetValueOrDefault(operation) ?? RegisterExplanation.LabelOf(operation),
+                    ["isOdd"] = operation == offending,
+                },
                 operation.Invoked,
                 operation.Returned))]),
             ["faults"] = new JsonArray([.. faults.Where(fault => fault.From <= last && fault.To >= first)

@@ -84,11 +84,12 @@ internal sealed class BenchConnection : IDisposable
     /// <param name="tls">For https: certificates and trust.</param>
     /// <param name="metadata">Headers of every request.</param>
     /// <param name="turns">Headers that streams have in turn, one each; null or none: no such header.</param>
+    /// <param name="handshakeSeconds">How long the server may take to send its settings.</param>
     /// <exception cref="SocketException">Nobody is there.</exception>
     /// <exception cref="IOException">Somebody is there who does not speak HTTP/2.</exception>
     public BenchConnection(
         Uri endpoint, int lanes, SslClientAuthenticationOptions? tls = null, (string Name, string Value)[]? metadata = null,
-        (string Name, string Value)[]? turns = null)
+        (string Name, string Value)[]? turns = null, int handshakeSeconds = 5)
     {
         _lanes = lanes;
         bool isTls = endpoint.Scheme == Uri.UriSchemeHttps;
@@ -106,10 +107,11 @@ internal sealed class BenchConnection : IDisposable
 
             Append(Http2Frames.Preface());
             Flush();
-            long until = BenchClock.Now() + 5 * Second;
+            long until = BenchClock.Now() + handshakeSeconds * Second;
             while (!_hasSettings)
             {
-                if (!Read(until - BenchClock.Now(), null)) { throw new IOException("no HTTP/2 settings came within 5 s"); }
+                if (Read(until - BenchClock.Now(), null)) { continue; }
+                throw new IOException($"no HTTP/2 settings came within {handshakeSeconds} s");
             }
 
             Flush();

@@ -9,7 +9,6 @@ using Quorate.Lab;
 using Quorate.Lab.Lessons;
 using Quorate.Lab.Load;
 using Quorate.Lab.Processes;
-using Quorate.Lab.Transfers;
 using Quorate.Node.Logging;
 using Quorate.Settings;
 
@@ -229,10 +228,9 @@ internal static class DevCommand
                 // The console opens meanwhile. Nobody can use it before its link is printed.
                 starting = cluster.StartAsync(StartTimeout, signals.Token);
                 var processes = new ProcessLab(cluster);
-                var load = new ProcessLoad(processes);
                 using var keys = new KeyRelay(cluster);
-                await using var lab = new LabHost(
-                    processes, load, new TransferLab(cluster, keys.Routes), experiment.Open(cluster, processes));
+                var load = new ProcessLoad(processes, cluster.Nodes, keys.Routes);
+                await using var lab = new LabHost(processes, load, experiment.Open(cluster, processes));
                 var lessons = new LessonRoutes([.. lab.Routes, .. keys.Routes], processes.LoadUrls, cluster);
                 var options = new DashboardOptions
                 {

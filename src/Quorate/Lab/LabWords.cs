@@ -47,11 +47,12 @@ internal static class LabWords
     public static string Of(LoadSettings load)
     {
         if (!load.IsOn) { return "load stopped"; }
-        string reads = load.HasEventualReads ? "eventual" : "linearizable";
+        string reads = load.HasEventualReads ? ", eventual reads" : "";
+        string bug = load.HasPlantedBug ? ", with a planted bug" : "";
         string target = load.TargetNode == LoadSettings.AnyNode ? "any member" : load.TargetNode;
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"load: {load.Clients} clients, {load.Rate} requests/s each, {reads} reads, sent to {target}");
+            $"load: {load.Name}, {load.Clients} clients, {load.Rate} requests/s each{reads}, sent to {target}{bug}");
     }
 
     /// <summary>Explains that no node has the role that a step names.</summary>

@@ -8,6 +8,7 @@ using Quorate.Core;
 using Quorate.Doors.Traces;
 using Quorate.Lab.Processes;
 using Quorate.Node.Peers;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Lab;
 
@@ -61,8 +62,8 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
     /// <inheritdoc/>
     public ImmutableArray<string> Nodes { get; }
 
-    /// <summary>The name of the current leader, or null if there is none.</summary>
-    public string? Leader => _cluster.Leader?.Name;
+    /// <summary>The keyspace in which <c>leader</c> and <c>follower</c> have their roles: that of the load.</summary>
+    public string Keyspace { get; set; } = KeyspaceRules.DefaultName;
 
     /// <summary>What was done since <see cref="Began"/>, in this order.</summary>
     public ImmutableList<DoneStep> Steps => _steps;
@@ -99,6 +100,13 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
         return outcome;
     }
 
+    /// <summary>Returns the name of the current leader of <see cref="Keyspace"/>, or null if there is none.</summary>
+    public async Task<string?> LeaderAsync()
+    {
+        ulong[] terms = await Task.WhenAll(_cluster.Nodes.Select(node => node.LeadingTermAsync(Keyspace)));
+        return terms.Max() is > 0 and var newest ? Nodes[Array.IndexOf(terms, newest)] : null;
+    }
+
     /// <summary>Does a step for the terminal, which says itself what came of it.</summary>
     public async Task<LabOutcome> DoQuietlyAsync(LabStep step)
     {
@@ -106,14 +114,10 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
         await _turn.WaitAsync();
         try
         {
-            // The leader may have changed since the last poll, and the fault would then hit a follower.
-            if (step.Node is "leader" or "follower" || step.To is "leader" or "follower")
-            {
-                await Task.WhenAll(_cluster.Nodes.Select(static one => one.AskAsync()));
-            }
-
-            DevNode? node = step.Action.Target == LabTarget.All ? _cluster.Nodes[0] : Find(step.Node, other: null);
-            DevNode? to = step.Action.Target == LabTarget.Link ? Find(step.To, node) : node;
+            bool namesRole = step.Node is "leader" or "follower" || step.To is "leader" or "follower";
+            string? leader = namesRole || !step.Action.IsRepair ? await LeaderAsync() : null;
+            DevNode? node = step.Action.Target == LabTarget.All ? _cluster.Nodes[0] : Find(step.Node, leader, null);
+            DevNode? to = step.Action.Target == LabTarget.Link ? Find(step.To, leader, node) : node;
             if (node is null || to is null)
             {
                 return new(false, LabWords.NoSuchNode(node is null ? step.Node : step.To));
@@ -121,7 +125,6 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
 
             if (Refusal(step.Action, node) is { } refusal) { return new(false, refusal); }
             DateTimeOffset now = DateTimeOffset.UtcNow;
-            string? leader = Leader;
             _can[step.Action](step, node, to);
             string sentence = LabWords.Done(step, node.Name, to.Name, isLeader: node.Name == leader);
             ImmutableArray<string> who = step.Action.Target switch { LabTarget.All => [], LabTarget.Node => [node.Name], _ => [node.Name, to.Name] };
@@ -182,12 +185,13 @@ internal sealed class ProcessLab : ILab, IAsyncDisposable
         }
     }
 
-    private DevNode? Find(string? name, DevNode? other) => name switch
-    {
-        "leader" => _cluster.Leader is { } leader && leader != other ? leader : null,
-        "follower" => _cluster.Nodes.FirstOrDefault(node => node.IsRunning && !node.IsPaused && node != _cluster.Leader && node != other),
-        _ => _cluster.Nodes.FirstOrDefault(node => node.Name == name),
-    };
+    private DevNode? Find(string? name, string? leader, DevNode? other) => _cluster.Nodes.FirstOrDefault(node =>
+        name switch
+        {
+            "leader" => node.Name == leader && node != other,
+            "follower" => node is { IsRunning: true, IsPaused: false } && node.Name != leader && node != other,
+            _ => node.Name == name,
+        });
 
     // Returns why an action would have no effect on a node, or null.
     private static string? Refusal(LabAction action, DevNode node) => action.Do switch

@@ -35,18 +35,18 @@ internal sealed class LoadConnection : IDisposable
     /// <exception cref="IOException">The response is incomplete or malformed.</exception>
     public (int Status, long Length, string Error) Send(string method, string path, byte[] body, string? target = null)
     {
-        int head = Encoding.UTF8.GetBytes(Head(method, path, body, target), _input);
-        if (body.AsSpan().TryCopyTo(_input.AsSpan(head))) { _socket.Send(_input.AsSpan(0, head + body.Length)); }
-        else { _socket.Send([new(_input, 0, head), body]); }
-
-        int filled = 0;
-        int end;
-        while ((end = _input.AsSpan(0, filled).IndexOf("\r\n\r\n"u8)) < 0) { filled += Receive(filled); }
-        (int status, long length) = Parse(Encoding.Latin1.GetString(_input, 0, end + 2));
-        int start = end + 4;
+        (int status, long length, int start, int filled) = Begin(method, path, body, target);
         string error = status < 300 ? "" : Encoding.UTF8.GetString(_input, start, Math.Min(filled - start, 500));
         for (long read = filled - start; read < length;) { read += Receive(0); }
         return (status, length, error);
+    }
+
+    /// <summary>Does the same for a small response, and returns its whole body.</summary>
+    public (int Status, string Body) Ask(string method, string path, byte[] body, string? target = null)
+    {
+        (int status, long length, int start, int filled) = Begin(method, path, body, target);
+        while (filled - start < length) { filled += Receive(filled); }
+        return (status, Encoding.UTF8.GetString(_input, start, filled - start));
     }
 
     public void Dispose()
@@ -63,6 +63,21 @@ internal sealed class LoadConnection : IDisposable
             && long.TryParse(value[..value.IndexOf('\r')], CultureInfo.InvariantCulture, out long length)
             ? (status, length)
             : throw new IOException("the server's response is not HTTP/1.1");
+    }
+
+    // Sends a request, and reads the head of the response. The input then has a part of the body, from Start to Filled.
+    private (int Status, long Length, int Start, int Filled) Begin(
+        string method, string path, byte[] body, string? target)
+    {
+        int head = Encoding.UTF8.GetBytes(Head(method, path, body, target), _input);
+        if (body.AsSpan().TryCopyTo(_input.AsSpan(head))) { _socket.Send(_input.AsSpan(0, head + body.Length)); }
+        else { _socket.Send([new(_input, 0, head), body]); }
+
+        int filled = 0;
+        int end;
+        while ((end = _input.AsSpan(0, filled).IndexOf("\r\n\r\n"u8)) < 0) { filled += Receive(filled); }
+        (int status, long length) = Parse(Encoding.Latin1.GetString(_input, 0, end + 2));
+        return (status, length, end + 4, filled);
     }
 
     private int Receive(int at) => at < _input.Length && _socket.Receive(_input.AsSpan(at)) is > 0 and var count

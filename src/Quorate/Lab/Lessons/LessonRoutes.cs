@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Quorate.Checking.Live;
 using Quorate.Cli;
 using Quorate.Client;
 using Quorate.Client.Calls;
@@ -50,7 +51,12 @@ internal sealed class LessonRoutes(ImmutableArray<DashboardRoute> lab, Immutable
 
         DashboardAnswer mended = await CallAsync(lesson, "lab/do", new JsonObject { ["do"] = "mend" }, request);
         if (lesson.Place == "processes") { await Trial.SettledAsync(nodes, Patience, request.Stop); }
-        return mended.Status == StatusCodes.Status200OK && lesson.Json["load"] is { } load ? await CallAsync(lesson, "lab/load", load.DeepClone().AsObject(), request) : mended;
+        if (mended.Status != StatusCodes.Status200OK || lesson.Json["load"] is not { } load) { return mended; }
+
+        // The lessons do not use the load that the reader may have chosen in the lab.
+        JsonObject settings = load.DeepClone().AsObject();
+        (settings["name"], settings["bug"]) = (LoadSettings.DefaultName, false);
+        return await CallAsync(lesson, "lab/load", settings, request);
     }
 
     private async ValueTask<DashboardAnswer> StepAsync(Lesson lesson, DashboardRequest request)

@@ -13,23 +13,26 @@ internal static class RunExport
 
     /// <summary>Makes the zip.</summary>
     /// <param name="run">Its steps.</param>
-    /// <param name="verdict">Knows what the clients heard.</param>
-    public static byte[] Create(RunFile run, LiveChecker verdict)
+    /// <param name="load">The name of the load whose verdict and history it has.</param>
+    /// <param name="verdict">That verdict, in a few words.</param>
+    /// <param name="history">That history, or null if the load keeps none.</param>
+    public static byte[] Create(RunFile run, string load, string verdict, LiveChecker? history)
     {
-        bool hasEventualReads = run.Load.HasEventualReads || run.Steps.Any(static step => step.Load is { HasEventualReads: true });
+        bool hasEventualReads = run.Loads.Any(one => one.Name == load && one.HasEventualReads);
+        string[] histories = history is null ? [] : hasEventualReads ? [History, EventualHistory] : [History];
         string command = CommandOf(run);
         using var bytes = new MemoryStream();
         using (var zip = new ZipArchive(bytes, ZipArchiveMode.Create, leaveOpen: true))
         {
             Add(zip, "run.json", run.ToText());
-            Add(zip, "README.txt", Readme(run, verdict.Summary, command, hasEventualReads));
+            Add(zip, "README.txt", Readme(run, $"The verdict of the load {load} was \"{verdict}\"", histories));
             Add(zip, "test.sh", ShellTest(command));
             Add(zip, "RunTests.cs", UnitTest(command));
-            var about = new JsonObject { ["lab"] = run.Mode, ["verdict"] = verdict.Summary };
-            verdict.WriteHistory(new Unhurried(zip.CreateEntry(History, CompressionLevel.Fastest).Open()), about, withEventualReads: false);
-            if (hasEventualReads)
+            foreach (string name in histories)
             {
-                verdict.WriteHistory(new Unhurried(zip.CreateEntry(EventualHistory, CompressionLevel.Fastest).Open()), (JsonObject)about.DeepClone(), withEventualReads: true);
+                history!.WriteHistory(
+                    new Unhurried(zip.CreateEntry(name, CompressionLevel.Fastest).Open()),
+                    new() { ["lab"] = run.Mode, ["load"] = load, ["verdict"] = verdict }, name == EventualHistory);
             }
         }
 
@@ -39,18 +42,23 @@ internal static class RunExport
     /// <summary>What does the run again.</summary>
     public static string CommandOf(RunFile run) => run.Mode == RunFile.Simulation ? "quorate sim --steps run.json" : "quorate dev --steps run.json --no-keys";
 
-    private static string Readme(RunFile run, string verdict, string command, bool hasEventualReads)
+    private static string Readme(RunFile run, string verdict, string[] histories)
     {
+        string command = CommandOf(run);
         string again = run.Mode == RunFile.Simulation
             ? $"Replay the run exactly, event by event:\n\n  {command}\n"
-            : $"Replay the steps on new processes (the timing will differ):\n\n  {command}\n\n"
-              + "Replay the steps in the simulator with 100 seeds:\n\n  quorate sim --steps run.json --seeds 1..100\n";
-        string eventual = hasEventualReads
-            ? $"\nCheck the eventual reads too, as if they were linearizable:\n\n  quorate check {EventualHistory}\n"
-            : "";
-        return $"This is a run of Quorate's failure lab. Its verdict was \"{verdict}\".\n\n{again}\n"
-            + "The exit code is 0 if all guarantees held, and 12 if one was violated.\n\n"
-            + $"Check the recorded history without a cluster:\n\n  quorate check {History}\n{eventual}\n"
+            : $"Replay the steps on new processes (the timing will differ):\n\n  {command}\n";
+        if (run.Mode == RunFile.Processes && run.Loads.All(static one => LoadTable.ProblemInSimulation(one) is null))
+        {
+            again += "\nReplay the steps in the simulator with 100 seeds:\n\n"
+                + "  quorate sim --steps run.json --seeds 1..100\n";
+        }
+
+        IEnumerable<string> checks = histories.Select(static name => name == History
+            ? $"Check the recorded history without a cluster:\n\n  quorate check {name}\n\n"
+            : $"Check the eventual reads too, as if they were linearizable:\n\n  quorate check {name}\n\n");
+        return $"This is a run of Quorate's failure lab. {verdict}.\n\n{again}\n"
+            + $"The exit code is 0 if all guarantees held, and 12 if one was violated.\n\n{string.Concat(checks)}"
             + "test.sh (shell) and RunTests.cs (xUnit) run the first command as a test.\n";
     }
 

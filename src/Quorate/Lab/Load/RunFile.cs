@@ -57,6 +57,10 @@ internal sealed record RunFile
     /// <summary>When it ends, in seconds since it began.</summary>
     public double End => Seconds ?? (Steps.IsEmpty ? 0 : Steps[^1].At) + UsualRest;
 
+    /// <summary>The first settings of the load, and each change.</summary>
+    public IEnumerable<LoadSettings> Loads =>
+        Steps.Select(static step => step.Load).OfType<LoadSettings>().Prepend(Load);
+
     /// <summary>Names of its nodes.</summary>
     public ImmutableArray<string> NodeNames => NamesOf(Nodes);
 

@@ -81,7 +81,13 @@ internal static class RunFileReader
             }
         }
 
-        return json.TryGetProperty("steps", out JsonElement steps) ? run with { Steps = ReadSteps(steps, run, problems) } : run;
+        if (json.TryGetProperty("steps", out JsonElement steps))
+        {
+            run = run with { Steps = ReadSteps(steps, run, problems) };
+        }
+
+        problems.AddRange(run.Loads.Select(LoadTable.ProblemOf).OfType<string>().Distinct());
+        return run;
     }
 
     private static ImmutableArray<RunStep> ReadSteps(JsonElement json, RunFile run, List<string> problems)

@@ -23,6 +23,7 @@ internal sealed class RunReplay : IDisposable
     private readonly ProcessLab _lab;
     private readonly ProcessLoad _load;
     private readonly ReplayNames _names = new();
+    private readonly HashSet<string> _started = [];
     private readonly Stopwatch _watch = Stopwatch.StartNew();
     private readonly CancellationTokenSource _stop = new();
     private readonly Task<ExitCode> _playing;
@@ -99,7 +100,7 @@ internal sealed class RunReplay : IDisposable
         // Nobody wants to wait again while somebody reads what the page says.
         double begin = _run.Load.IsOn || _run.Steps.IsEmpty ? 0 : Math.Max(0, _run.Steps[0].At - 1);
         double last = _run.Steps.IsEmpty ? 0 : _run.Steps[^1].At;
-        if (_run.Load.IsOn) { Change(_run.Load); }
+        if (_run.Load != new LoadSettings()) { Change(_run.Load); }
         foreach (RunStep step in _run.Steps)
         {
             await WaitAsync(step.At - begin, stop);
@@ -112,34 +113,52 @@ internal sealed class RunReplay : IDisposable
         return Judge(isComplete: await _load.FinishAsync(EndWithin));
     }
 
+    // Each load that has run has its own verdict, and the worst one decides.
     private ExitCode Judge(bool isComplete)
     {
-        var scene = new JsonObject();
-        _load.AddTo(scene);
-        if (scene["verdict"] is not { } verdict)
+        ExitCode[] codes =
+        [
+            .. from load in _load.Workloads
+               where _started.Contains(load.Key)
+               select Judge(load.Key, load.Value, _load.VerdictOf(load.Key)),
+        ];
+        if (codes.Contains(ExitCode.Integrity)) { return ExitCode.Integrity; }
+        if (codes.Length == 0)
         {
             Lines.Enqueue("There is no verdict, because no request was sent. Add the field 'load' to the run file.");
             return ExitCode.Failed;
         }
 
-        if ((int)verdict["old"]! > 0)
+        if (!isComplete) { Lines.Enqueue("The final reads did not finish, so lost writes cannot be ruled out."); }
+        return isComplete && codes.All(static code => code == ExitCode.Ok) ? ExitCode.Ok : ExitCode.Failed;
+    }
+
+    private ExitCode Judge(string name, IWorkload load, JsonNode? verdict)
+    {
+        if (verdict is null)
+        {
+            Lines.Enqueue($"The load {name} has no verdict, because none of its requests succeeded.");
+            return ExitCode.Failed;
+        }
+
+        if ((int?)verdict["old"] > 0)
         {
             double seconds = (long)verdict["oldest"]! / 1000.0;
             Lines.Enqueue(string.Create(
                 CultureInfo.InvariantCulture, $"eventual reads: {verdict["old"]} stale, by up to {seconds:0.0} s"));
         }
 
-        if (_load.Verdict.Explanation is { } explanation)
+        if (load.Explanation is { } explanation)
         {
-            string path = Path.Combine(Path.GetTempPath(), string.Create(CultureInfo.InvariantCulture, $"quorate-{DateTimeOffset.UtcNow:yyyyMMdd-HHmmss}.zip"));
-            File.WriteAllBytes(path, RunExport.Create(_load.ToFile(), _load.Verdict));
-            Lines.Enqueue($"{_load.Verdict.Summary}\n{explanation}");
-            Lines.Enqueue($"This is a bug in Quorate. Please report it and attach {path}.");
+            Lines.Enqueue($"{verdict["text"]} (load {name})\n{explanation}");
+            Lines.Enqueue(verdict["planted"] is null
+                ? $"This is a bug in Quorate. Please report it and attach {Save(name)}."
+                : "This violation is expected, because the run file has planted a bug.");
             return ExitCode.Integrity;
         }
 
-        if (_run.JudgesEventualReads) { verdict = _load.Verdict.CheckEventualReads(); }
-        Lines.Enqueue((string)verdict["text"]!);
+        if (_run.JudgesEventualReads && load.History is { } history) { verdict = history.CheckEventualReads(); }
+        Lines.Enqueue($"{verdict["text"]} (load {name})");
         if (verdict["picture"] is { } picture)
         {
             Lines.Enqueue((string)picture["sentence"]!);
@@ -152,13 +171,22 @@ internal sealed class RunReplay : IDisposable
             return ExitCode.Integrity;
         }
 
-        if (!isComplete) { Lines.Enqueue("The final reads did not finish, so lost writes cannot be ruled out."); }
-        return isComplete && (string?)verdict["kind"] == "legal" && (int)verdict["operations"]! > 0 ? ExitCode.Ok : ExitCode.Failed;
+        return (string?)verdict["kind"] == "legal" && (int)verdict["operations"]! > 0 ? ExitCode.Ok : ExitCode.Failed;
+    }
+
+    private string Save(string name)
+    {
+        string path = Path.Combine(
+            Path.GetTempPath(),
+            string.Create(CultureInfo.InvariantCulture, $"quorate-{name}-{DateTimeOffset.UtcNow:yyyyMMdd-HHmmss}.zip"));
+        File.WriteAllBytes(path, _load.Export(name));
+        return path;
     }
 
     private void Change(LoadSettings settings)
     {
         _recordedLoad = settings;
+        if (settings.IsOn) { _started.Add(settings.Name); }
         _load.Change(_names.Map(settings));
         Tell(LabWords.Of(_names.Map(settings)));
     }
@@ -168,11 +196,11 @@ internal sealed class RunReplay : IDisposable
         TimeSpan until = _watch.Elapsed + Patience;
         LoadSettings load = _names.Map(_recordedLoad);
         bool namesRole = step.Node is "leader" or "follower" || step.To is "leader";
-        LabOutcome outcome = await _lab.DoQuietlyAsync(_names.Map(step, _lab.Leader));
+        LabOutcome outcome = await _lab.DoQuietlyAsync(_names.Map(step, await _lab.LeaderAsync()));
         while (!outcome.IsDone && namesRole && _watch.Elapsed < until)
         {
             await Task.Delay(50, stop);
-            outcome = await _lab.DoQuietlyAsync(_names.Map(step, _lab.Leader));
+            outcome = await _lab.DoQuietlyAsync(_names.Map(step, await _lab.LeaderAsync()));
         }
 
         Tell(outcome.IsDone ? outcome.Sentence : $"skipped '{step.Action.Do}': {outcome.Sentence}");

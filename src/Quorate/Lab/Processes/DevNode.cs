@@ -10,6 +10,7 @@ using Quorate.Doors;
 using Quorate.Doors.Kinds;
 using Quorate.FrontDoors.Etcd.Protos;
 using Quorate.Settings;
+using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Lab.Processes;
 
@@ -20,6 +21,7 @@ internal sealed partial class DevNode : IDisposable
     public const string Token = "quorate-dev";
 
     private static readonly TimeSpan LongestEnd = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromMilliseconds(800);
 
     private readonly string[] _arguments;
     private readonly string _tokenFile;
@@ -27,7 +29,7 @@ internal sealed partial class DevNode : IDisposable
     private readonly Dictionary<string, int> _labPorts;
     private readonly RpcClient _client;
     private readonly Way _answers = new();
-    private readonly Relay _load;
+    private readonly Dictionary<string, Relay> _loadRelays = []; // By keyspace.
     private Process? _process;
     private Process? _guard;
     private Task _asking = Task.CompletedTask;
@@ -53,8 +55,6 @@ internal sealed partial class DevNode : IDisposable
         _logPath = Path.Combine(directory, name + ".log");
         _tokenFile = Path.Combine(directory, name, DashboardSettings.TokenFile);
         _client = new RpcClient([new Uri(ClientUrl)], TimeSpan.FromMilliseconds(500));
-        var load = new RelayedLink(new Way(), _answers, IsSingle: false);
-        _load = new Relay(port: 0, () => ports.Client, _ => load);
         _arguments =
         [
             "start", "--stop-with-stdin", "--lab", "--name", name, "--data-dir", Path.Combine(directory, name),
@@ -82,7 +82,7 @@ internal sealed partial class DevNode : IDisposable
     public int ClientPort { get; }
 
     /// <summary>For the lab's own load, whose answers can be lost. Users' clients do not come this way, so it costs them nothing.</summary>
-    public string LoadUrl => $"http://127.0.0.1:{_load.Port}";
+    public string LoadUrl => $"http://127.0.0.1:{LoadPortOf(KeyspaceRules.DefaultName)}";
 
     /// <summary>Where the other nodes know it.</summary>
     public string PeerUrl { get; }
@@ -137,6 +137,38 @@ internal sealed partial class DevNode : IDisposable
 
     /// <summary>Where it serves a keyspace of the <see cref="LabExperiment"/>.</summary>
     public Uri UrlOf(string keyspace) => new($"http://127.0.0.1:{_labPorts[keyspace]}");
+
+    /// <summary>Returns the port of the default keyspace or of a kind's keyspace.</summary>
+    public int PortOf(string keyspace) =>
+        keyspace == KeyspaceRules.DefaultName ? ClientPort : KindPorts.Single(one => one.Kind.Name == keyspace).Port;
+
+    /// <summary>Returns the port of a relay in front of <see cref="PortOf"/>, which can drop replies.</summary>
+    public int LoadPortOf(string keyspace)
+    {
+        lock (_loadRelays)
+        {
+            if (_loadRelays.TryGetValue(keyspace, out Relay? known)) { return known.Port; }
+            int port = PortOf(keyspace);
+            var link = new RelayedLink(new Way(), _answers, IsSingle: false) { EndsWithCaller = true };
+            return (_loadRelays[keyspace] = new Relay(port: 0, () => port, _ => link)).Port;
+        }
+    }
+
+    /// <summary>Returns the term in which it claims to lead a keyspace, or 0. It waits for at most 800 ms.</summary>
+    public async Task<ulong> LeadingTermAsync(string keyspace)
+    {
+        if (!IsRunning || IsPaused) { return 0; }
+        using var client = new RpcClient([new Uri(ClientUrl)], keyspace: keyspace);
+        try
+        {
+            StatusResponse status = await client.CallAsync(Rpcs.Status, new StatusRequest(), StatusTimeout);
+            return status.Leader == status.Header.MemberId ? status.RaftTerm : 0;
+        }
+        catch (RpcFailure)
+        {
+            return 0;
+        }
+    }
 
     /// <summary>Starts the process.</summary>
     public void Start()
@@ -247,7 +279,11 @@ internal sealed partial class DevNode : IDisposable
     {
         if (LosesAnswers == isOn) { return; }
         _answers.Fault = isOn ? new WayFault { LosesAll = true } : null;
-        if (!isOn) { _load.Reset(); } // What was sent on these connections has a hole.
+        if (isOn) { return; }
+        lock (_loadRelays)
+        {
+            foreach (Relay relay in _loadRelays.Values) { relay.Reset(); } // What was sent there has a hole.
+        }
     }
 
     /// <summary>Asks for a graceful stop.</summary>
@@ -323,7 +359,7 @@ internal sealed partial class DevNode : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        _load.Dispose();
+        foreach (Relay relay in _loadRelays.Values) { relay.Dispose(); }
         _process?.Dispose();
         _client.Dispose();
     }
@@ -343,7 +379,7 @@ internal sealed partial class DevNode : IDisposable
         StatusResponse? status = null;
         try
         {
-            if (IsRunning && !IsPaused) { status = await _client.CallAsync(Rpcs.Status, new StatusRequest(), TimeSpan.FromMilliseconds(800)); }
+            if (IsRunning && !IsPaused) { status = await _client.CallAsync(Rpcs.Status, new StatusRequest(), StatusTimeout); }
         }
         catch (RpcFailure)
         {

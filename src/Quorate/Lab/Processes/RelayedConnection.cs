@@ -55,6 +55,7 @@ internal sealed class RelayedConnection(Socket caller) : IDisposable
         var answers = new Thread(() => back.Run([])) { IsBackground = true, Name = "quorate-lab-back" };
         answers.Start();
         there.Run(_start.AsSpan(0, _startBytes));
+        if (Link.EndsWithCaller) { Dispose(); }
         answers.Join();
     }
 

@@ -35,6 +35,12 @@ internal sealed class Way
 /// <param name="IsSingle">There is one connection at a time: a new one means that the caller has given up the old.</param>
 internal sealed record RelayedLink(Way There, Way Back, bool IsSingle)
 {
+    /// <summary>
+    /// True to close a connection as soon as its caller has. Otherwise each client that gives up on a paused member
+    /// would leave two threads behind.
+    /// </summary>
+    public bool EndsWithCaller { get; init; }
+
     /// <summary>A call needs both directions, as any of TCP.</summary>
     public bool CanConnect => There.Fault is not { IsCut: true } && Back.Fault is not { IsCut: true };
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Quorate.Checking.Live;
 using Quorate.Doors.Dashboard;
 using Quorate.Lab.Load;
 
@@ -105,6 +106,7 @@ internal sealed class SimLab : ILab, IAsyncDisposable
             stage =>
             {
                 var load = stage.Shown.Run.Load.With(body, stage.File.NodeNames, problems);
+                if (LoadTable.ProblemInSimulation(load) is { } problem) { problems.Add(problem); }
                 return problems.Count > 0 ? default : stage.Do(at => new RunStep(at, null, load));
             },
             new(false, NoRun));
@@ -116,9 +118,13 @@ internal sealed class SimLab : ILab, IAsyncDisposable
         ? DashboardAnswer.Json(verdict.CheckEventualReads())
         : DashboardAnswer.Refuse(StatusCodes.Status409Conflict, NoRun);
 
-    private async ValueTask<DashboardAnswer> ExportAsync(DashboardRequest request) => await AskAsync(static stage => RunExport.Create(stage.Export(), stage.Shown.Run.Verdict), null) is { } zip
+    private async ValueTask<DashboardAnswer> ExportAsync(DashboardRequest request) =>
+        await AskAsync(Export, null) is { } zip
         ? new DashboardAnswer(StatusCodes.Status200OK, "application/zip", zip, "run.zip")
         : DashboardAnswer.Refuse(StatusCodes.Status409Conflict, NoRun);
+
+    private static byte[] Export(SimStage stage) => RunExport.Create(
+        stage.Export(), LoadSettings.DefaultName, stage.Shown.Run.Verdict.Summary, stage.Shown.Run.Verdict);
 
     private static DashboardAnswer Done(string what) => DashboardAnswer.Json(new JsonObject { ["done"] = what });
 

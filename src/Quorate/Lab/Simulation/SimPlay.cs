@@ -29,10 +29,11 @@ internal sealed class SimPlay : IDisposable
     /// <summary>What was done so far.</summary>
     public ImmutableList<SimDeed> Deeds => _deeds;
 
-    /// <summary>Names the models that nobody knows.</summary>
+    /// <summary>Names the unknown models, and the loads that need real processes.</summary>
     public static IEnumerable<string> ProblemsOf(RunFile file) => file.Models.Where(static name => LabModel.All.All(model => model.Name != name))
         .Select(static name =>
-            $"Unknown model '{name}'. The models are {string.Join(", ", LabModel.All.Select(static m => m.Name))}.");
+            $"Unknown model '{name}'. The models are {string.Join(", ", LabModel.All.Select(static m => m.Name))}.")
+        .Concat(file.Loads.Select(LoadTable.ProblemInSimulation).OfType<string>().Distinct());
 
     /// <summary>Microseconds of a time in a file, which has whole milliseconds.</summary>
     public static long MicrosOf(double seconds) => (long)Math.Round(seconds * 1000) * 1000;

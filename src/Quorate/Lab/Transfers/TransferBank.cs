@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
+using Quorate.Amqp.Verbs;
 using Quorate.Lab.Processes;
 
 namespace Quorate.Lab.Transfers;
@@ -30,6 +31,8 @@ internal sealed class TransferBank(TransferCalls calls)
     private static readonly int[] InRedis = [.. Enumerable.Range(0, TransferLedger.Accounts).Where(int.IsEvenInteger)];
     private static readonly int[] InTable = [.. Enumerable.Range(0, TransferLedger.Accounts).Where(int.IsOddInteger)];
 
+    private long _lastAudit; // The table has this fence too, unless it has been deleted.
+
     /// <summary>Creates the table, the topic and the queue, unless they exist.</summary>
     public async Task CreateAsync(DevNode member)
     {
@@ -42,8 +45,7 @@ internal sealed class TransferBank(TransferCalls calls)
             {"keyspace":"{{TopicKeyspace}}","topic":"{{Name}}","partitions":1,
             "settings":[{"name":"retention.bytes","value":"{{MaxTopicBytes}}"}]}
             """);
-        int port = member.KindPorts.Single(static one => one.Kind.Name == QueueKeyspace).Port;
-        await calls.DemandAsync($"http://127.0.0.1:{port}/api/definitions", $$"""
+        await calls.DemandAsync($"http://127.0.0.1:{member.PortOf(QueueKeyspace)}/api/definitions", $$"""
             {"queues":[{"name":"{{Name}}","vhost":"/","durable":true,"auto_delete":false,
             "arguments":{"x-max-length":{{MaxMessages}} } }]}
             """);
@@ -57,7 +59,7 @@ internal sealed class TransferBank(TransferCalls calls)
         JsonNode read = await calls.DemandAsync(
             UrlOf(member.ClientUrl), $$"""{"parts":[{"keyspace":"dynamodb","then":[{{Get(FenceId)}}]}]}""");
         long last = NumberIn(read["parts"]![0]!["results"]![0]) ?? 0;
-        long first = last + NumbersBetweenRuns;
+        long first = _lastAudit = Math.Max(last, _lastAudit) + NumbersBetweenRuns;
 
         // The numbers begin again if a user deletes the table, but the queue may still have the old marks.
         var opening = new Audit(first, first) { Text = $"{Audit.Prefix}{first}, which opens run {Guid.NewGuid()}" };
@@ -97,6 +99,7 @@ internal sealed class TransferBank(TransferCalls calls)
     /// <summary>Commits an audit, and returns the balances.</summary>
     public async Task<long?[]> AuditAsync(DevNode member, Audit audit)
     {
+        _lastAudit = audit.Number;
         JsonNode answer = await calls.DemandAsync(UrlOf(member.ClientUrl), Request(
             audit.Text,
             InRedis.Select(static account => $"""["GET","{KeyOf(account)}"]"""),
@@ -108,6 +111,43 @@ internal sealed class TransferBank(TransferCalls calls)
             .. Enumerable.Range(0, TransferLedger.Accounts)
                 .Select(account => NumberIn(parts[account % 2]!["results"]![account / 2])),
         ];
+    }
+
+    /// <summary>Deletes the accounts, the table, the topic and the queue, unless they are gone.</summary>
+    /// <param name="member">Takes the requests.</param>
+    /// <param name="last">Sends them, even if the bank's own calls have ended.</param>
+    public async Task DeleteAsync(DevNode member, TransferCalls last)
+    {
+        // The condition keeps a delayed request from deleting the accounts of a later run.
+        string keys = string.Join(',', InRedis.Select(static account => $"\"{KeyOf(account)}\""));
+        await UnlessGoneAsync(last.DemandAsync(UrlOf(member.ClientUrl), $$"""
+            {"parts":[{"keyspace":"redis","then":[["DEL",{{keys}}]]},
+            {"keyspace":"dynamodb","if":[{{Condition(FenceId, "n <= :n", _lastAudit)}}],
+            "then":[{{Set(FenceId, _lastAudit)}}]}]}
+            """));
+        await UnlessGoneAsync(last.AskAsync("tables/write", $$"""
+            {"keyspace":"dynamodb","table":"{{Name}}","operation":"DeleteTable","request":{"TableName":"{{Name}}"} }
+            """));
+        await UnlessGoneAsync(
+            last.AskAsync("streams/delete-topic", $$"""{"keyspace":"{{TopicKeyspace}}","topic":"{{Name}}"}"""));
+        await last.RunAsync(async late =>
+        {
+            using var channel = new ClientChannel(late);
+            await channel.ConnectAsync(member.PortOf(QueueKeyspace));
+            await channel.DeleteAsync(Name);
+        });
+
+        static async Task UnlessGoneAsync(Task deletion)
+        {
+            try
+            {
+                await deletion;
+            }
+            catch (HttpRequestException e) when (e.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.NotFound)
+            {
+                // An earlier attempt has deleted it.
+            }
+        }
     }
 
     private static string UrlOf(string member) => $"{member}/v1/transactions";

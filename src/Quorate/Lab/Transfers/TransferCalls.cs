@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -49,6 +50,13 @@ internal sealed class TransferCalls(HttpClient http, ImmutableArray<DashboardRou
         }
     }
 
+    /// <summary>Runs a call of another protocol with the same timeout, and reports its failure likewise.</summary>
+    public Task RunAsync(Func<CancellationToken, Task> call) => CallAsync(async late =>
+    {
+        await call(late);
+        return (StatusCodes.Status200OK, []);
+    });
+
     private async Task<JsonNode> CallAsync(Func<CancellationToken, Task<(int Status, byte[] Body)>> call)
     {
         using var late = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -62,7 +70,7 @@ internal sealed class TransferCalls(HttpClient http, ImmutableArray<DashboardRou
             throw new HttpRequestException($"{error ?? $"The status was {status}."}", null, (HttpStatusCode)status);
         }
         catch (Exception e) when (e is JsonException or HttpRequestException { StatusCode: null }
-            || (e is OperationCanceledException && !stop.IsCancellationRequested))
+            or OperationCanceledException or IOException or SocketException)
         {
             throw new HttpRequestException("A member did not respond.", e);
         }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 
 namespace Quorate.Lab.Transfers;
@@ -122,6 +123,23 @@ internal sealed class TransferLedger(Audit opening)
             if (_total is { } total) { json["total"] = total; }
             if (Violation is not null) { json["violation"] = Violation; }
             return json;
+        }
+    }
+
+    /// <summary>The field <c>verdict</c> of the scene, or null if no transfer has been checked yet.</summary>
+    public JsonObject? ToVerdict()
+    {
+        lock (_gate)
+        {
+            return Violation is null && _checked == 0 ? null : new()
+            {
+                ["kind"] = Violation is null ? "legal" : "violated",
+                ["text"] = Violation is null
+                    ? string.Create(CultureInfo.InvariantCulture, $"atomic so far: {_checked:N0} checked")
+                    : "VIOLATED: an audit failed",
+                ["operations"] = (int)Math.Min(_checked, int.MaxValue),
+                ["unknown"] = _outcomes[(int)TransferOutcome.Unknown],
+            };
         }
     }
 

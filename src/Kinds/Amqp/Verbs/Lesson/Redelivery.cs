@@ -103,8 +103,7 @@ internal static class Redelivery
         if (answer.Status != StatusCodes.Status200OK) { throw new IOException(answer.Outcome?.TrimEnd('.')); }
     }
 
-    private static int PortOf(DevNode node) =>
-        node.KindPorts.Single(static one => one.Kind.Name == AmqpKind.Machine.Name).Port;
+    private static int PortOf(DevNode node) => node.PortOf(AmqpKind.Machine.Name);
 
     private static string Numbers(List<Job> jobs) => string.Join(", ", jobs.Select(static job => job.Number).Order());
 }

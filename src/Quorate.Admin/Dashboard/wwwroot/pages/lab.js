@@ -26,7 +26,7 @@ export function Lab({ state, route }) {
       <h1 class="unseen">Lab</h1>
       <div class="choice" role="group" aria-label="Lab mode">${Object.entries(modes).map(([name, { title }]) => html`
         <a key=${name} href=${link("lab", [name])} aria-current=${name === mode ? "true" : undefined}><span>${title}</span></a>`)}</div>
-      ${!view && html`<${Export} mode=${mode} />`}
+      ${!view && html`<${Export} mode=${mode} load=${scene?.load?.name} />`}
     </div>`;
   if (view) return html`<div class="bench">${head}<${view} state=${state} /></div>`;
   return scene ? html`<${Bench} key=${mode} scene=${scene} mode=${mode} head=${head} />`

@@ -29,6 +29,7 @@ internal sealed record Trial(
             SagaTransfer.RunAsync(lab, stop)),
         new("lose-disk", ["upload", "destroy", "repair"], LostDisk.RunAsync),
         new("redeliver", ["kill-consumer", "kill-leader"], Redelivery.RunAsync),
+        new("overload", ["retry", "back-off", "refuse"], Overload.RunAsync),
     ];
 
     private Trial(

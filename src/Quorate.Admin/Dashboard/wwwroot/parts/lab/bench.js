@@ -5,7 +5,7 @@ import { announce } from "../announce.js";
 import { Actions } from "./actions.js";
 import { Answers } from "./answers.js";
 import { Cluster } from "./cluster.js";
-import { Load } from "./load.js";
+import { Load, Loads } from "./load.js";
 import { Logs } from "./logs.js";
 import { StillMessages } from "./messages.js";
 import { Picture } from "./picture.js";
@@ -14,7 +14,6 @@ import { useLabShortcuts } from "./shortcuts.js";
 import { Story } from "./story.js";
 import { Subject, sceneFor } from "./subjects.js";
 import { Time } from "./time.js";
-import { Transfers } from "./transfers.js";
 import { Verdict } from "./verdict.js";
 
 /** A dead node does not say what is in its log, but it is still there. */
@@ -28,8 +27,9 @@ function useKnown(scene) {
 }
 
 export function Bench({ scene: told, mode, head, aside, shows }) {
-  const scene = sceneFor(useKnown(told), shows);
   const [facts, setFacts] = useState({});
+  const keyspace = shows?.keyspace ?? told.load?.keyspace;
+  const scene = { ...sceneFor(useKnown(told), keyspace), regions: facts.regions };
   const learn = (more) => setFacts((known) => ({ ...known, ...more }));
   const [chosen, choose] = useState(null);
   const [said, say] = useState(null);
@@ -38,7 +38,12 @@ export function Bench({ scene: told, mode, head, aside, shows }) {
   const [table, setTable] = useState([]);
   const report = (problem) =>
     say({ text: problem instanceof TypeError ? "The lab is unreachable." : problem.message, isError: true });
-  useEffect(() => { ask("lab/actions").then(setTable, report); }, []);
+  const [loads, setLoads] = useState([]);
+  useEffect(() => {
+    ask("lab/actions").then(setTable, report);
+    ask("lab/loads").then(setLoads, report);
+  }, []);
+  useEffect(() => show(true), [scene.load?.name]);
 
   const call = (path, body) => act(path, mode === "simulation" ? { ...body, in: mode } : body);
   const change = (path) => (body) => call(path, body).catch(report);
@@ -47,7 +52,7 @@ export function Bench({ scene: told, mode, head, aside, shows }) {
   const toggleTime = mode === "simulation" ? () => change("lab/time")({ paused: !scene.time.paused }) : undefined;
   useLabShortcuts({ scene, mode, table, chosen, choose, perform, toggleTime });
 
-  const story = (shows ? `Keyspace ${scene.shard ? shows.keyspace : "default"}: ` : "") + storyOf(scene);
+  const story = (scene.keyspace ? `Keyspace ${scene.keyspace}: ` : "") + storyOf(scene);
   useEffect(() => announce(story), [story]);
 
   const shown = judged ?? (isOpen && scene.verdict?.picture ? scene.verdict : null);
@@ -58,14 +63,16 @@ export function Bench({ scene: told, mode, head, aside, shows }) {
   };
   const models = Object.entries(scene.time?.models ?? {});
   const hasClients = !shows || scene.load?.on;
-  const isBug = !judged && scene.load?.reads === "linearizable" && models.length === 0;
+  const isBug = !judged && scene.load?.reads === "linearizable" && models.length === 0 && !scene.verdict?.planted;
+  const help = loads.find(({ name }) => name === scene.load?.name)?.help;
   return html`
     <div class=${`bench ${mode} ${aside ? "with-text" : ""}`}>
       ${hasClients && html`<div class="top">
-        <${Verdict} scene=${scene} start=${start} judge=${judge} isShown=${shown !== null} show=${show} />
+        <${Verdict} scene=${scene} help=${help} start=${start} judge=${judge} isShown=${shown !== null}
+          show=${show} />
         ${head}
       </div>`}
-      ${mode === "processes" && !aside && html`<${Transfers} of=${scene.transfers} change=${change("lab/transfers")} />`}
+      ${!aside && html`<${Loads} loads=${loads} load=${scene.load} mode=${mode} change=${change("lab/load")} />`}
       ${models.map(([name, sentence]) => html`
         <p key=${name} class="model"><b>This models another system, not Quorate:</b> ${sentence}</p>`)}
       ${mode === "simulation" && html`<${Time} time=${scene.time} change=${change("lab/time")} />`}

@@ -31,6 +31,7 @@ function Node({ scene, name, places, choice }) {
   const { slowDisk, clock, clockRate, losesAnswers } = node.faults;
   const { width, height } = cardOf(Object.keys(places).length);
   const more = [
+    Object.keys(scene.regions ?? {}).find((region) => scene.regions[region].includes(name)),
     node.term > 0 && `term ${node.term}`,
     node.isLeader && !hasMajority(scene, name) && "no quorum",
     slowDisk && `fsync +${span(slowDisk)}`,

@@ -24,21 +24,23 @@ const again = {
   processes: ["quorate dev --steps run.json --no-keys", "Replay the steps on new processes (the timing will differ)"],
 };
 
-export function Export({ mode }) {
+export function Export({ mode, load }) {
   const dialog = useRef(null);
   const [command, meaning] = again[mode];
+  const hasHistory = load !== "transfers";
   return html`
     <button onClick=${() => dialog.current.showModal()}>Export</button>
     <dialog ref=${dialog} class="export" aria-label="Export">
       <div>
         <div class="head"><h2>Export this run</h2><button onClick=${() => dialog.current.close()}>Close</button></div>
         <p><a class="button main" href=${`api/lab/export?in=${mode}`} download>run.zip</a>
-          ${" "}contains the steps, the history of all requests, and these commands.</p>
+          ${" "}contains the steps, ${hasHistory && `the requests of the load ${load}, `}and these commands.</p>
         <${Copy} text=${command} meaning=${meaning} />
-        ${mode === "processes" && html`
+        ${mode === "processes" && load === "etcd" && html`
           <${Copy} text="quorate sim --steps run.json --seeds 1..100"
             meaning="Replay the steps with 100 simulator seeds" />`}
-        <${Copy} text="quorate check history.jsonl" meaning="Check the recorded history without a cluster" />
+        ${hasHistory && html`
+          <${Copy} text="quorate check history.jsonl" meaning="Check the recorded history without a cluster" />`}
         <h3>Run it as a test</h3>
         <div class="tests">
           <${Copy} text=${shell(command)} meaning="Shell" /><${Copy} text=${xunit(command)} meaning="xUnit" />

@@ -12,8 +12,10 @@ export function useFacts(scene, isOn) {
   const gaps = scene.load?.gaps ?? {};
   const run = runOf(scene);
   // A simulated run starts with the lesson or with one of its steps, so all of its operations count.
-  if (first.current?.run !== run) {
-    first.current = run === "processes" ? { run, operations, old, term, gaps } : { run, term, gaps: {} };
+  // Each load has its own counters, and the lesson's load may appear only after the start.
+  const load = scene.load?.name;
+  if (first.current?.run !== run || first.current.load !== load) {
+    first.current = { run, load, term, ...(run === "processes" ? { operations, old, gaps } : { gaps: {} }) };
   }
 
   // The counters of the verdict start again after a violation.

@@ -19,7 +19,10 @@ export function Lesson({ lesson, next, scene, judge, report, facts, learn }) {
   const fill = (text) => text.replace(/\{(\w+)\}/g, (hole, name) => facts[name] ?? seen[name] ?? hole);
   const title = useRef(null);
   useEffect(() => { if (step >= 0) title.current.focus(); }, [step]);
-  const begin = () => act("lessons/begin", { lesson: lesson.lesson }).then(() => setStep(0), report);
+  const begin = () => act("lessons/begin", { lesson: lesson.lesson }).then(() => {
+    learn({ regions: lesson.regions });
+    setStep(0);
+  }, report);
   const go = () => {
     if (step + 1 === lesson.steps.length) remember(lesson, { answer, isDone: true });
     setStep(step + 1);
@@ -45,7 +48,7 @@ function Question({ lesson, answer, choose, begin }) {
 
 /** Done by the reader's own hand, or by the button: both count. */
 function Step({ lesson, number, scene, judge, report, go, fill, learn }) {
-  const { text, see, wait = 0, judge: isJudged } = lesson.steps[number];
+  const { text, see, wait = 0, judge: isJudged, regions } = lesson.steps[number];
   const before = useRef(lastAction(scene));
   const shownRun = useRef(runOf(scene));
   if (shownRun.current !== runOf(scene)) [shownRun.current, before.current] = [runOf(scene), 0];
@@ -69,6 +72,7 @@ function Step({ lesson, number, scene, judge, report, go, fill, learn }) {
   }, [phase, hasCaughtUp]);
   const run = () => {
     setPhase("busy");
+    if (regions) learn({ regions });
     act("lessons/step", { lesson: lesson.lesson, step: number }).then(({ facts }) => {
       learn(facts);
       setPhase("done");

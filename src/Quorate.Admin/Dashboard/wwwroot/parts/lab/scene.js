@@ -1,8 +1,8 @@
 // What the parts of the lab read out of a scene (Dashboard.md), and how they say it.
 import { count, span } from "../format.js";
 
-/** The shard of the keyspace "default", to which the load writes. A lesson can choose another as `scene.shard`. */
-const loadShard = "1";
+/** The shard of the keyspace "default". A load or a lesson can choose another as `scene.shard`. */
+const defaultShard = "1";
 
 export const namesOf = (scene) => Object.keys(scene.nodes ?? {}).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
 
@@ -12,7 +12,7 @@ export const runOf = (scene) => scene.time?.branch ?? "processes";
 /** A node with its log. `isLeader`: it says so itself, and is there to say it. */
 export function nodeOf(scene, name) {
   const { up, faults = {}, groups } = scene.nodes[name];
-  const known = groups?.[scene.shard ?? loadShard] ?? {};
+  const known = groups?.[scene.shard ?? defaultShard] ?? {};
   const log = { role: "", term: 0, last: known.applied ?? 0, commit: known.applied ?? 0, tail: [], ...known };
   const condition = faults.paused ? "paused" : up ? "" : "dead";
   const word = condition === "dead" ? "down" : condition || log.role || "starting";

@@ -6,7 +6,7 @@ const most = 60;
 
 /** Only elections in the keyspace of the load are shown. The events of a simulation do not name their keyspace. */
 const isTold = (scene, { name, text = "" }) =>
-  name === "became-leader" && (runOf(scene) !== "processes" || text.startsWith("keyspace default:"));
+  name === "became-leader" && (runOf(scene) !== "processes" || text.startsWith(`keyspace ${scene.keyspace}:`));
 const wordsOf = ({ node, text = "" }) =>
   [`${node} elected leader`, ...(text.match(/term.\d+/) ?? [])].join(", ").replace("=", " ");
 

@@ -4,6 +4,7 @@ import { bytesOf, textOf } from "../bytes.js";
 import { count, size } from "../format.js";
 import { askAs } from "../keys/ask.js";
 import { usePolled } from "../polling.js";
+import { Retries } from "./retries.js";
 import { namesOf, nodeOf } from "./scene.js";
 
 const Pause = 400; // ms
@@ -16,8 +17,11 @@ const numberOf = (row) => Number(textOf(bytesOf(row.value64), true));
 const shardOf = (scene, keyspace) =>
   Object.keys(scene.groups ?? {}).find((key) => scene.groups[key].keyspace === keyspace && !scene.groups[key].volume);
 
-/** Returns the scene in which the members have their roles in the lesson's keyspace, as soon as that exists. */
-export const sceneFor = (scene, shows) => (shows ? { ...scene, shard: shardOf(scene, shows.keyspace) } : scene);
+/** Returns the scene in which the members have their roles in a keyspace, or in "default" until that exists. */
+export function sceneFor(scene, keyspace) {
+  const shard = keyspace && shardOf(scene, keyspace);
+  return keyspace ? { ...scene, shard, keyspace: shard ? keyspace : "default" } : scene;
+}
 
 export function Subject({ shows, scene, facts }) {
   const [title, View] = drawings[shows.drawing];
@@ -88,4 +92,7 @@ function Queue({ keyspace, queue, facts }) {
       <h3>${text}: deliveries of each job</h3><ol class="jobs">${jobs(suffix)}</ol>`)}`;
 }
 
-const drawings = { accounts: ["Accounts", Accounts], chunks: ["Chunks", Chunks], jobs: ["Jobs", Queue] };
+const drawings = {
+  accounts: ["Accounts", Accounts], chunks: ["Chunks", Chunks], jobs: ["Jobs", Queue],
+  retries: ["Each second of the run", Retries],
+};
