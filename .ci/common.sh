@@ -44,7 +44,7 @@ declare -A soak=(
   [s3-clients]='A_further_S3_client'
   [samples]='Quorate.Apps.Tests Conformance.Tests.SampleTests.'
   [lessons]='.LessonTests.A_lesson_keeps_its_word Browser.Tests.LessonsTests.'
-  [lab]='Browser.Tests.LabTests. .PictureTests. .LabReplayTests.A_file_is_done_again
+  [lab]='Browser.Tests.LabTests. .LabLoadTests. .PictureTests. .LabReplayTests.A_file_is_done_again
     .LabRunTests.Only_with_a_model .LabTests.Load_is_judged
     .LabTests.The_load_deletes .LabTests.A_leader_that_is_cut_off_steps_down .LabTests.What_was_done_to_nodes'
   [accessibility]='.AccessibilityTests.'

@@ -27,9 +27,9 @@ public sealed class LessonsTests(Site site)
               ];
             }
             """);
-        const string Healing = "1.3 3.2 4.3 6.3 9.3 14.3";
+        const string Healing = "1.3 3.2 4.3 6.3 9.3 14.3 15.2";
         Assert.Equal(
-            ["", Healing, "", "1.1 2.1", $"1.1 {Healing}", "1.1 1.3 3.2 4.3 6.3 7.1 9.3 14.3", "2.2"], done);
+            ["", Healing, "", "1.1 2.1", $"1.1 {Healing}", "1.1 1.3 3.2 4.3 6.3 7.1 9.3 14.3 15.2", "2.2"], done);
     });
 
     [Fact]

@@ -20,12 +20,7 @@ public sealed class PictureTests(Site site)
         if (await start.IsVisibleAsync()) { await start.ClickAsync(); }
         await Expect(page.Locator(".truth")).ToContainTextAsync("linearizable so far");
         string? picture = Environment.GetEnvironmentVariable("LAB_PICTURE");
-        if (picture is { Length: > 0 })
-        {
-            await page.PushAsync("Start transfers");
-            await Expect(page.Named(AriaRole.Region, "Transfers")).ToContainTextAsync("atomic so far");
-            await page.WaitForTimeoutAsync(10_000); // The chart shows the time before.
-        }
+        if (picture is { Length: > 0 }) { await page.WaitForTimeoutAsync(10_000); } // The chart shows the time before.
 
         await page.KillLeaderAsync();
         await Expect(page.Locator(".member.leader")).ToHaveCountAsync(1);

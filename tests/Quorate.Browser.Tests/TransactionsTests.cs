@@ -15,9 +15,9 @@ public sealed class TransactionsTests(Site site)
     [Fact]
     public Task Transfers_stay_atomic_until_another_client_changes_an_account() => site.SeeAsync("lab", async page =>
     {
-        ILocator verdict = page.Named(AriaRole.Region, "Transfers");
-        await page.PushAsync("Start transfers");
-        await Expect(verdict).ToContainTextAsync(new Regex("atomic so far.*Stop transfers"));
+        ILocator verdict = page.Named(AriaRole.Region, "Verdict");
+        await page.StartLoadAsync("Transfers");
+        await Expect(verdict).ToContainTextAsync("atomic so far");
         await page.KillLeaderAsync();
         string dead = await page.Locator(".member.dead b").First.InnerTextAsync();
         await CheckMoreAsync(verdict);
@@ -36,9 +36,9 @@ public sealed class TransactionsTests(Site site)
         await Expect(verdict).ToContainTextAsync("The total is 801, not 800. Account 2 holds");
 
         // The next run meets the records and messages of this one.
-        await page.PushAsync("Start transfers");
+        await page.PushAsync("Restart load");
         await Expect(verdict).ToContainTextAsync("atomic so far");
-        await page.PushAsync("Stop transfers");
+        await page.PushAsync("Stop load");
     });
 
     [Fact]

@@ -10,5 +10,12 @@ internal static class NamedElements
 
     public static Task PushAsync(this IPage page, string button) => page.Named(AriaRole.Button, button).ClickAsync();
 
+    /// <summary>Chooses a load of the lab by its title, and starts it.</summary>
+    public static async Task StartLoadAsync(this IPage page, string title)
+    {
+        await page.Named(AriaRole.Radiogroup, "load").GetByText(title, new() { Exact = true }).ClickAsync();
+        await page.Locator(".load").GetByRole(AriaRole.Button, new() { Name = "Start load" }).ClickAsync();
+    }
+
     public static ILocator Field(this IPage page, string label) => page.GetByLabel(label, new() { Exact = true });
 }

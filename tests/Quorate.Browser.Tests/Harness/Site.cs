@@ -168,15 +168,12 @@ public sealed partial class Site : IAsyncDisposable
     private async Task MendAsync(IPage page)
     {
         var headers = new Dictionary<string, string> { ["Origin"] = Origin.TrimEnd('/'), ["X-Quorate"] = "1" };
-        foreach (string load in (string[])["load", "transfers"])
+        await page.Context.APIRequest.PostAsync($"{Origin}api/lab/load", new()
         {
-            await page.Context.APIRequest.PostAsync($"{Origin}api/lab/{load}", new()
-            {
-                Headers = headers,
-                DataObject = new Dictionary<string, bool> { ["on"] = false },
-                Timeout = Patience,
-            });
-        }
+            Headers = headers,
+            DataObject = new { name = "etcd", on = false, bug = false, clients = 8, rate = 50 },
+            Timeout = Patience,
+        });
 
         IAPIResponse answer = await page.Context.APIRequest.PostAsync(Origin + "api/lab/do", new()
         {

@@ -47,11 +47,45 @@ public sealed class LessonTests
                 using var play = new SimPlay(file);
                 play.Run.RunTo(SimPlay.MicrosOf(file.End));
                 play.Run.Verdict.Check();
+                if (claims["gap"] is JsonArray gap)
+                {
+                    Assert.InRange(LongestGap(play), (double)gap[0]!, (double)gap[1]!);
+                }
+
                 if (!play.Run.IsViolated) { play.Run.ReadAllAgain(60_000_000); }
                 play.Run.Verdict.Check();
                 Assert.True(play.Run.IsViolated == ((string)claims["verdict"]! == "violated"), $"lesson {number}, seed {file.Seed}: {play.Run.Sentence}");
             });
         }
+    }
+
+    // Goal: the numbers in the lesson on overload hold. The conformance tests run it with real writes.
+    [Fact]
+    public void Retries_sustain_an_overload_that_backoff_and_refusals_end()
+    {
+        var facts = new JsonObject();
+        (string Suffix, BusyService Service)[] runs =
+            [("", new(false, false)), ("WithBackoff", new(true, false)), ("WithRefusals", new(true, true))];
+        foreach ((string suffix, BusyService service) in runs)
+        {
+            while (!service.IsOver) { service.Tick(); }
+            foreach ((string name, JsonNode? value) in service.ToFacts(suffix)) { facts[name] = value!.DeepClone(); }
+        }
+
+        JsonNode found = JsonNode.Parse(facts.ToJsonString())!;
+        Assert.All(
+            Lesson.All.Single(static lesson => lesson.Number == 16).Json["claims"]!.AsObject(),
+            claim => Assert.InRange((double)found[claim.Key]!, (double)claim.Value![0]!, (double)claim.Value[1]!));
+    }
+
+    // A gap that has not ended counts until now.
+    private static double LongestGap(SimPlay play)
+    {
+        var scene = new JsonObject();
+        play.Run.Verdict.AddTo(scene, play.Run.Load, play.Run.Now);
+        return scene["load"]!["gaps"]!.AsObject().Select(static gap => gap.Value!.AsArray())
+            .Select(gap => ((double?)gap.ElementAtOrDefault(1) ?? play.Run.Now / 1e6) - (double)gap[0]!)
+            .DefaultIfEmpty().Max();
     }
 
     // A lesson as files of runs, as if its reader took two seconds between steps; a step with a run of its own begins the next one.

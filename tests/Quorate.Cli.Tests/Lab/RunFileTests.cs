@@ -2,6 +2,7 @@ using System.Text;
 using Quorate.Checking.Live;
 using Quorate.Lab;
 using Quorate.Lab.Load;
+using Quorate.Lab.Simulation;
 using Xunit;
 
 namespace Quorate.Cli.Tests.Lab;
@@ -22,7 +23,7 @@ public sealed class RunFileTests
         Steps =
         [
             new(1, new LabStep(LabActions.Isolate, 1, Node: "leader")),
-            new(2.125, null, new() { Clients = 3, Rate = 7, HasEventualReads = true, TargetNode = "n5" }),
+            new(2.125, null, new() { Name = "kafka", HasPlantedBug = true, Clients = 3, Rate = 7, TargetNode = "n5" }),
             new(3, new LabStep(LabActions.Slow, 3, Node: "n1", To: "follower", Value: 250, IsOneWay: true)),
             new(3, new LabStep(LabActions.Mend, 3)),
         ],
@@ -49,6 +50,10 @@ public sealed class RunFileTests
         Assert.Equal(run.Load with { Clients = 2 }, run.Steps[1].Load);
     }
 
+    [Fact]
+    public void The_simulation_names_the_loads_that_it_cannot_run() => Assert.Equal(
+        ["The simulation has only the load etcd. The load kafka needs real processes."], SimPlay.ProblemsOf(Full));
+
     [Theory]
     [InlineData("", "The file is not valid JSON")]
     [InlineData("""{"lab":1,"steps":[{"at":5,"do":""", "The file is not valid JSON")]
@@ -69,6 +74,9 @@ public sealed class RunFileTests
     [InlineData("""{"lab":1,"steps":[{"do":"load","clients":100000000000000000000}]}""", "Step 1: load: 'clients' is 100000000000000000000")]
     [InlineData("""{"lab":1,"load":{"client":3}}""", "load: unknown field 'client'")]
     [InlineData("""{"lab":1,"load":{"ask":"n4"}}""", "load: 'ask' is \"n4\"; it must be one of any, n1, n2, n3.")]
+    [InlineData("""{"lab":1,"load":{"name":"mongo"}}""", "load: 'name' is 'mongo'; it must be one of etcd, redis, ")]
+    [InlineData("""{"lab":1,"load":{"name":7}}""", "load: 'name' is 7")]
+    [InlineData("""{"lab":1,"load":{"reads":"eventual"},"steps":[{"do":"load","name":"s3"}]}""", "only the load etcd")]
     [InlineData("""{"lab":1,"load":[]}""", "'load' must be an object")]
     public void A_bad_file_is_refused_with_what_and_why(string text, string expected)
     {

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Globalization;
 using Google.Protobuf;
 using Quorate.Bench;
@@ -95,11 +96,14 @@ internal sealed class EtcdLabLink(int port, LoadNames names) : ILoadLink, IBench
 
     private byte[] Call(BenchStep step, IMessage request)
     {
-        (_unsent, _status) = ((step, request.ToByteArray()), null);
+        byte[] message = [0, 0, 0, 0, 0, .. request.ToByteArray()]; // gRPC puts a flag and the length first.
+        BinaryPrimitives.WriteInt32BigEndian(message.AsSpan(1), request.CalculateSize());
+        (_unsent, _status) = ((step, message), null);
+        _connection.Start(this, BenchClock.Now());
         while (_status is null)
         {
-            _connection.Start(this, BenchClock.Now());
             _connection.Receive(this);
+            _connection.Start(this, BenchClock.Now());
         }
 
         if (_status.Length == 0) { return _answer; }

@@ -96,9 +96,9 @@ internal sealed class LinkPool(LoadContext context, string keyspace, LinkFactory
             return error;
         }
 
-        // The member's other connections have probably broken too.
+        // If one connection has broken, the member's others probably have too.
         link?.Dispose();
-        CloseIdle(member);
+        if (!late.IsCancellationRequested) { CloseIdle(member); }
         return error;
     }
 
