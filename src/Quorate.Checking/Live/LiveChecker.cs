@@ -11,14 +11,12 @@ namespace Quorate.Checking.Live;
 /// calls <see cref="Check"/> periodically. Times are microseconds since the start of the run. Thread-safe.
 /// </summary>
 /// <param name="faults">Returns the faults injected so far, for diagrams and histories.</param>
-/// <param name="model">What the requests mean. Default: linearizable registers.</param>
-public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults, LoadModel? model = null)
+public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults)
 {
     // The number of operations to retain, which take about 100 MB. Older operations are discarded once they are
     // checked.
     private const int MaxRetained = 1_000_000;
 
-    private readonly LoadModel _model = model ?? LoadModel.Register;
     private readonly Lock _checkLock = new();
     private readonly Lock _stateLock = new();
     private readonly SortedDictionary<int, KeySet> _sets = [];
@@ -33,6 +31,9 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults, LoadModel
     private long _maxStaleness;
     private int _keysToVerify;
     private Violation? _violation;
+
+    /// <summary>What the requests mean. Default: linearizable registers.</summary>
+    public LoadModel Model { get; init; } = LoadModel.Register;
 
     /// <summary>True if a violation was found. Checking then stops until <see cref="Reset"/>.</summary>
     public bool IsViolated
@@ -106,7 +107,7 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults, LoadModel
             if (staleness > 0) { _staleReads++; }
             _maxStaleness = Math.Max(_maxStaleness, staleness);
             if (response.Outcome == LoadOutcome.Unknown) { _processes[operation.Request.Client] = ++_lastProcess; }
-            if (operation.Request.IsFinalRead && _model.EndsFinalRead(response))
+            if (operation.Request.IsFinalRead && Model.EndsFinalRead(response))
             {
                 _unverifiedKeys.Remove(operation.Request.Key);
             }
@@ -151,8 +152,8 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults, LoadModel
 
             List<LoadOperation[]> failing = [];
             KeyCheckResult[] results =
-                [.. snapshots.Select(one => KeyCheckResult.Check(_model, one.Operations, false, failing))];
-            Violation? violation = failing.Count == 0 ? null : KeyCheckResult.Explain(_model, failing, faults());
+                [.. snapshots.Select(one => KeyCheckResult.Check(Model, one.Operations, false, failing))];
+            Violation? violation = failing.Count == 0 ? null : KeyCheckResult.Explain(Model, failing, faults());
             lock (_stateLock)
             {
                 for (int i = 0; i < snapshots.Count; i++)
@@ -180,9 +181,9 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults, LoadModel
         List<LoadOperation[]> failing = [];
         foreach (LoadOperation[] snapshot in snapshots)
         {
-            sum += KeyCheckResult.Check(_model, snapshot, withEventualReads: true, failing);
+            sum += KeyCheckResult.Check(Model, snapshot, withEventualReads: true, failing);
         }
-        return ToJson(sum, failing.Count == 0 ? null : KeyCheckResult.Explain(_model, failing, faults()));
+        return ToJson(sum, failing.Count == 0 ? null : KeyCheckResult.Explain(Model, failing, faults()));
     }
 
     /// <summary>
@@ -238,8 +239,8 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults, LoadModel
         // Final reads occur much later than the other operations of their key set. Sort the operations, because the
         // events of each process must be in time order.
         operations = [.. operations.OrderBy(static operation => operation.Invoked)];
-        using var writer = new HistoryWriter(stream, _model.Checker.Name, metadata);
-        foreach (HistoryEvent line in _model.ToHistory(operations, faults())) { writer.Write(line); }
+        using var writer = new HistoryWriter(stream, Model.Checker.Name, metadata);
+        foreach (HistoryEvent line in Model.ToHistory(operations, faults())) { writer.Write(line); }
     }
 
     private JsonObject ToJson(KeyCheckResult sum, Violation? violation)
@@ -260,7 +261,7 @@ public sealed class LiveChecker(Func<IReadOnlyList<LoadFault>> faults, LoadModel
         : sum.IsUndecided ? "undecided"
         : string.Create(
             CultureInfo.InvariantCulture,
-            $"{_model.Promise} so far: {sum.Answered:N0} operation{(sum.Answered == 1 ? "" : "s")}");
+            $"{Model.Promise} so far: {sum.Answered:N0} operation{(sum.Answered == 1 ? "" : "s")}");
 
     private KeyCheckResult TotalResult() =>
         _sets.Values.Aggregate(_discardedResult, static (sum, set) => sum + set.Result);

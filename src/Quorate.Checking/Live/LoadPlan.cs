@@ -39,8 +39,7 @@ public readonly record struct LoadRequest(int Client, int Key, LoadKind Kind, in
 /// (Herlihy and Wing, 1990), so checking the short history of each key suffices to check a long run. Not thread-safe.
 /// </summary>
 /// <param name="random">The source of all random choices.</param>
-/// <param name="model">Says how many keys of a set are used. Default: linearizable registers.</param>
-public sealed class LoadPlan(Prng random, LoadModel? model = null)
+public sealed class LoadPlan(Prng random)
 {
     /// <summary>The number of keys in use at a time.</summary>
     public const int KeysPerSet = 10;
@@ -54,12 +53,14 @@ public sealed class LoadPlan(Prng random, LoadModel? model = null)
     /// </summary>
     public const long TimeoutMicros = 1_000_000;
 
-    private readonly LoadModel _model = model ?? LoadModel.Register;
     private readonly Queue<int> _finalReads = new();
     private int _keySet = -1;
     private long _keySetEnd;
     private int _requestsOfSet;
     private int _lastValue;
+
+    /// <summary>Says how many keys of a set are used. Default: linearizable registers.</summary>
+    public LoadModel Model { get; init; } = LoadModel.Register;
 
     /// <summary>True while final reads are queued. Final reads are sent even if the workload is turned off.</summary>
     public bool HasFinalReads => _finalReads.Count > 0;
@@ -79,14 +80,14 @@ public sealed class LoadPlan(Prng random, LoadModel? model = null)
             return new(client, finalKey, LoadKind.Linearizable, IsFinalRead: true);
         }
 
-        if (now >= _keySetEnd || ++_requestsOfSet >= _model.MaxRequestsPerSet)
+        if (now >= _keySetEnd || ++_requestsOfSet >= Model.MaxRequestsPerSet)
         {
             _keySet++;
             _requestsOfSet = 0;
             _keySetEnd = now + KeySetMicros;
         }
 
-        int key = _keySet * KeysPerSet + random.Below(_model.KeysInUse);
+        int key = _keySet * KeysPerSet + random.Below(Model.KeysInUse);
         return random.Chance(1, 2)
             ? new(client, key, LoadKind.Write, ++_lastValue)
             : new(client, key, settings.HasEventualReads ? LoadKind.Eventual : LoadKind.Linearizable);

@@ -22,7 +22,7 @@ public sealed class LoadModelTests
     [InlineData("queue", "w1 w2 r? f", "VIOLATED: lost element")]
     public void The_verdict_and_the_exported_history_agree(string model, string requests, string expected)
     {
-        var checker = new LiveChecker(static () => [], model == "log" ? LoadModel.Log : LoadModel.Queue);
+        var checker = new LiveChecker(static () => []) { Model = model == "log" ? LoadModel.Log : LoadModel.Queue };
         long now = 0;
         foreach (string word in requests.Split(' '))
         {

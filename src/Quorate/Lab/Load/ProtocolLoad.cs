@@ -38,11 +38,11 @@ internal sealed class ProtocolLoad : IWorkload
     public ProtocolLoad(LoadContext context, string keyspace, LoadModel model, LinkFactory connect)
     {
         (_context, _model) = (context, model);
-        History = new(context.Faults, model);
+        History = new(context.Faults) { Model = model };
         _links = new(context, keyspace, connect);
         _clients = new(context, SendNext);
         _keeper = new(0, context);
-        _plan = new(new Prng((ulong)DateTime.UtcNow.Ticks), model);
+        _plan = new(new Prng((ulong)DateTime.UtcNow.Ticks)) { Model = model };
         _upkeep = new(KeepUp) { Name = "lab-upkeep", IsBackground = true };
         _upkeep.Start();
     }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
@@ -28,6 +29,7 @@ internal sealed partial class DevNode : IDisposable
     private readonly string _logPath;
     private readonly Dictionary<string, int> _labPorts;
     private readonly RpcClient _client;
+    private readonly ConcurrentDictionary<string, RpcClient> _keyspaceClients = [];
     private readonly Way _answers = new();
     private readonly Dictionary<string, Relay> _loadRelays = []; // By keyspace.
     private Process? _process;
@@ -158,7 +160,9 @@ internal sealed partial class DevNode : IDisposable
     public async Task<ulong> LeadingTermAsync(string keyspace)
     {
         if (!IsRunning || IsPaused) { return 0; }
-        using var client = new RpcClient([new Uri(ClientUrl)], keyspace: keyspace);
+        RpcClient client = keyspace == KeyspaceRules.DefaultName
+            ? _client
+            : _keyspaceClients.GetOrAdd(keyspace, name => new([new Uri(ClientUrl)], keyspace: name));
         try
         {
             StatusResponse status = await client.CallAsync(Rpcs.Status, new StatusRequest(), StatusTimeout);
@@ -362,6 +366,7 @@ internal sealed partial class DevNode : IDisposable
         foreach (Relay relay in _loadRelays.Values) { relay.Dispose(); }
         _process?.Dispose();
         _client.Dispose();
+        foreach (RpcClient client in _keyspaceClients.Values) { client.Dispose(); }
     }
 
     // The page shows traces; whoever has named a collector in OpenTelemetry's way gets them there too.

@@ -24,7 +24,7 @@ export function Loads({ loads, load = {}, mode, change }) {
         of=${Object.fromEntries(loads.map(({ name, title }) => [name, title]))} />
       <label class=${load.bug ? "warn" : "quiet"}>
         <input type="checkbox" checked=${load.bug} onChange=${(event) => change({ bug: event.target.checked })} />
-        ${" "}Plant a bug: acknowledge and drop 1 write in 20</label>
+        Plant a bug: acknowledge and drop 1 write in 20</label>
     </div>`;
 }
 

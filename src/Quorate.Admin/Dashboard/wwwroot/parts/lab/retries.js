@@ -2,7 +2,7 @@
 import { html } from "../../view.js";
 
 const runs = [["", "Immediate retries"], ["WithBackoff", "Backoff"], ["WithRefusals", "Backoff and refusals"]];
-const FullBar = 250; // Attempts per second.
+const FullBar = 200; // Attempts per second.
 
 export function Retries({ facts }) {
   const done = runs.filter(([suffix]) => facts[`seconds${suffix}`]);

@@ -23,7 +23,8 @@ export function Verdict({ scene, help, start, judge, isShown, show }) {
     kind === "undecided" && "the checker reached its search limit",
     kind === "violated" && planted && "as expected with the planted bug",
     transfers ? kind === "legal" && countsOf(transfers) : unknown > 0 && `${count(unknown)} with unknown outcome`,
-    again && isHealed(scene) && `${count(again[0])} of ${count(again[1])} keys verified after healing`,
+    again && isHealed(scene) && kind !== "violated"
+      && `${count(again[0])} of ${count(again[1])} keys verified after healing`,
   ];
   return html`
     <section class=${`truth ${kind}`} aria-label="Verdict">
