@@ -1,6 +1,5 @@
 using System.IO.Compression;
 using System.Text;
-using System.Text.Json.Nodes;
 using Quorate.Checking.Live;
 
 namespace Quorate.Lab.Load;
