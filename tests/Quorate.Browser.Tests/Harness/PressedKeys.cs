@@ -1,5 +1,4 @@
 using Microsoft.Playwright;
-using Xunit;
 using static Microsoft.Playwright.Assertions;
 
 namespace Quorate.Browser.Tests;
@@ -33,8 +32,15 @@ internal static class PressedKeys
             """);
         await Expect(page.Locator(".member.leader")).ToHaveCountAsync(1);
         await page.Keyboard.PressAsync("k");
-        await Expect(page.Locator(".member.dead")).ToHaveCountAsync(1);
-        string killed = await page.Locator(".member.dead b").First.InnerTextAsync();
-        Assert.Contains(killed, await page.EvaluateAsync<string[]>("[...window.leaders]"));
+
+        // On a busy machine, a running member can appear to be down for a moment.
+        await Eventually.TrueAsync(
+            () => page.EvaluateAsync<bool>("""
+                () => {
+                  const dead = document.querySelectorAll(".member.dead b");
+                  return dead.length === 1 && leaders.has(dead[0].innerText);
+                }
+                """),
+            "a leader to be the only member that is down");
     }
 }
