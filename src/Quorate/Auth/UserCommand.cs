@@ -2,7 +2,6 @@ using System.CommandLine;
 using Quorate.Cli;
 using Quorate.Client.Calls;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.StateMachines.Cluster;
 
 namespace Quorate.Auth;
 
