@@ -1,5 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using System.Runtime.CompilerServices;
+using System.Text;
 
 namespace Quorate.Core;
 
@@ -25,41 +27,55 @@ public static class Invariant
     /// A message with the values involved. The message is built only on failure, so it may be expensive to build.
     /// </param>
     /// <param name="expression">Filled in by the compiler.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Holds(
         [DoesNotReturnIf(false)] bool condition,
         [InterpolatedStringHandlerArgument(nameof(condition))] FailureMessage message,
         [CallerArgumentExpression(nameof(condition))] string expression = "")
     {
-        if (!condition) { Fail(expression, message.Text()); }
+        if (!condition) { Fail(expression, message.Text); }
     }
 
     /// <summary>Creates the exception for an unreachable branch: <c>throw Invariant.Unreachable(value)</c>.</summary>
     public static InvariantException Unreachable(object? value) => new($"unreachable: {value}");
 
     [DoesNotReturn]
-    private static void Fail(string expression, string text) => throw new InvariantException($"{expression}: {text}");
+    private static void Fail(string expression, StringBuilder? text) =>
+        throw new InvariantException($"{expression}: {text}");
 }
 
 /// <summary>
 /// The message of a failed invariant. Its interpolations are evaluated only if the condition is false.
 /// </summary>
+/// <remarks>
+/// The struct is a single reference, and its members are inlined. A check that holds therefore costs only its
+/// condition, whereas a larger struct would be cleared and copied for every check.
+/// </remarks>
 [InterpolatedStringHandler]
 public ref struct FailureMessage
 {
-    private DefaultInterpolatedStringHandler _text;
-
     /// <summary>Called by the compiler.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public FailureMessage(int literalLength, int formattedCount, bool condition, out bool isNeeded)
     {
         isNeeded = !condition;
-        _text = isNeeded ? new(literalLength, formattedCount) : default;
+        Text = condition ? null : Begin(literalLength + formattedCount);
     }
 
-    /// <summary>Called by the compiler.</summary>
-    public void AppendLiteral(string value) => _text.AppendLiteral(value);
+    internal StringBuilder? Text { get; }
 
     /// <summary>Called by the compiler.</summary>
-    public void AppendFormatted<T>(T value) => _text.AppendFormatted(value);
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public readonly void AppendLiteral(string value) => Append(Text, value);
 
-    internal string Text() => _text.ToStringAndClear();
+    /// <summary>Called by the compiler.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public readonly void AppendFormatted<T>(T value) => Append(Text, value);
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static StringBuilder Begin(int capacity) => new(capacity);
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static void Append<T>(StringBuilder? text, T value) =>
+        text?.Append(CultureInfo.InvariantCulture, $"{value}");
 }
