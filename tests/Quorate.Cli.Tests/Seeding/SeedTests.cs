@@ -165,7 +165,8 @@ public sealed class SeedTests : IAsyncDisposable
     {
         await File.WriteAllTextAsync(_file, "kafka: {topics: [kept, orders]}", Stop);
         await Start("a").ReadyAsync();
-        Assert.Contains("no keyspace", await RunAsync("stream list", ExitCode.Precondition), StringComparison.Ordinal);
+        Assert.Contains(
+            "no Kafka keyspace", await RunAsync("stream list", ExitCode.Precondition), StringComparison.Ordinal);
         await ApplyAsync();
         await RunAsync("stream delete orders --yes");
         Assert.Matches(@"\A[^\n]*\nkept [^\n]*\n\z", await RunAsync("stream list"));
