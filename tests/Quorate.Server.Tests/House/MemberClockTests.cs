@@ -26,6 +26,9 @@ public sealed class MemberClockTests
         // These compare it with the dates of files and certificates.
         "IdentityWatch", "ServerTls", "TrustPath",
 
+        // A seed is a producer, also outside a member, and a producer dates its records with its own clock.
+        "RecordSeed",
+
         // All members of a process share this cache.
         "Passwords",
     ];
