@@ -97,7 +97,10 @@ public sealed class StreamVerbTests(KafkaDoorTests.Nodes nodes) : IClassFixture<
         Assert.Equal((3, "topic missing: there is no such topic or partition\n"), (missing.ExitCode, missing.Error));
         Assert.Equal(3, Tool.Quorate("stream", "lag", "missing", "--endpoints", _kafka.Brokers).ExitCode);
         Assert.Equal(4, Tool.Quorate("stream", "list", "--endpoints", $"127.0.0.1:{ServerProcess.FreePorts(1)[0]}").ExitCode);
-        Tool.Result etcd = Tool.Quorate("stream", "list", "--endpoints", _kafka.Cluster.Endpoints.Split(',')[0], "--timeout", "2");
+
+        // Without the scheme, the command would use the client port as such.
+        string clientPort = $"kafka://{_kafka.Cluster.Endpoints.Split(',')[0]}";
+        Tool.Result etcd = Tool.Quorate("stream", "list", "--endpoints", clientPort, "--timeout", "2");
         Assert.Equal(4, etcd.ExitCode);
         Assert.Contains("use the address of --kafka-listen", etcd.Error, StringComparison.Ordinal);
     }
