@@ -54,7 +54,7 @@ internal static class RecordSeed
 
         Task WriteAsync(KafkaClient client, CancellationToken stop)
         {
-            long now = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+            long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
             Dictionary<int, List<StreamRecord>> dated = new()
             {
                 [partition.Number] = records.ConvertAll(one => one.Time < 0 ? one with { Time = now } : one),
