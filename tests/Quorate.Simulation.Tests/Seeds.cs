@@ -105,6 +105,7 @@ internal static class Seeds
         ("planner", 97104039), // The files that a removed replica had failed to delete stayed open.
         ("transactions", 1810400046), // A read-only transaction threw when the clocks showed a time before 1970.
         ("swarm", 1810400378), // A member that was removed before it received the cluster's records kept leading.
+        ("upgrades", 1910500127), // The workload did not expect that old members refuse keys of several slots.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

@@ -20,7 +20,7 @@ for service, call in [("iam", "list_users"), ("ec2", "describe_vpcs"), ("lambda"
     except ClientError as error:
         assert error.response["Error"]["Code"] == "UnsupportedService" and f"service {service}" in str(error), error
 
-s3.create_bucket(Bucket="boto3")
+s3.create_bucket(Bucket="boto3", CreateBucketConfiguration={"LocationConstraint": s3.meta.region_name})
 for version, style in [("s3", "path"), ("s3v4", "virtual")]:
     signer = boto3.client("s3", config=Config(signature_version=version, s3={"addressing_style": style}))
     form = signer.generate_presigned_post("boto3", style)

@@ -231,7 +231,7 @@ internal sealed record BankWorkload : TransactionWorkload, ISimLedger
         JoinOperations(session, request);
 
         // The order of the parts chooses the coordinator.
-        return new() { Id = request.Id, Parts = [.. session.Shuffled(request.Parts)] };
+        return new() { Id = request.Id, Parts = [.. session.Shuffled(request.Parts)], Refusal = request.Refusal };
     }
 
     private void JoinOperations(Session session, SimTransaction request)
@@ -245,6 +245,10 @@ internal sealed record BankWorkload : TransactionWorkload, ISimLedger
 
             part.Operations[0] = values.Join(part.Operations);
             part.Operations.RemoveRange(1, part.Operations.Count - 1);
+            if (session.Cluster.Options.Level < FeatureLevel.DraftedParts)
+            {
+                request.Refusal = "works once all members are upgraded";
+            }
         }
     }
 
