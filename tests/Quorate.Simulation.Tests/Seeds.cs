@@ -119,6 +119,7 @@ internal static class Seeds
         ("salvage", 2120002159), // The same as 2120000632.
         ("upgrades", 2200000157), // A growing keyspace began split after split, so a recovery never ended.
         ("upgrades", 2200001800), // A leaving replica and another member both delivered a message below level 26.
+        ("upgrades", 2200004494), // A new replica repeated messages that another member had sent, below level 26.
         ("upgrades", 2200001884), // A draft was larger than the tiny queue of this seed, and was never admitted.
         ("transactions", 2200002087), // The last step of a keyspace's growth came after the final restart.
     ];

@@ -159,7 +159,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
             {
                 (var shard, bool isSharded) = (new ShardId(reader.VarUInt()), reader.Bool());
                 (byte[] channel, byte[] text) = (reader.Bytes().ToArray(), reader.Bytes().ToArray());
-                if (keyspace.IsRemote(shard)) { keyspace.Delivery.Enqueue(shard, channel, text, isSharded); }
+                if (keyspace.IsRemote(shard)) { keyspace.Delivery.Received(shard, channel, text, isSharded); }
             }
             else if (kind == Item.Invalidation)
             {

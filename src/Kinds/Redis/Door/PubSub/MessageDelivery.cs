@@ -12,9 +12,12 @@ internal sealed class MessageDelivery(RedisKeyspace keyspace)
 
     private readonly ConcurrentQueue<Message> _messages = new();
     private readonly Lock _delivery = new();
+
+    // The shards, other than the first, from which a current subscriber may have had a message. That happens only
+    // during an upgrade. The value is true if another member sent the message.
+    private readonly ConcurrentDictionary<ShardId, bool> _origins = new();
     private Action? _deliverAside;
     private int _isScheduled;
-    private volatile bool _hasOldMessages; // Whether a subscriber may have had a message from outside the first shard.
 
     /// <summary>Delivers what was published so far. Sessions call it first, so that no reply overtakes it.</summary>
     public void Deliver()
@@ -60,14 +63,14 @@ internal sealed class MessageDelivery(RedisKeyspace keyspace)
         if (shard == keyspace.Attached) { keyspace.History.Clear(); }
 
         // The entries after a snapshot may be from before an upgrade, and publish their messages again.
-        if (shard == keyspace.Attached || !keyspace.Messages.IsOn || _hasOldMessages) { DisconnectSubscribers(); }
+        if (shard == keyspace.Attached || !keyspace.Messages.IsOn || !_origins.IsEmpty) { DisconnectSubscribers(); }
         keyspace.Feeds.BreakMessages(static _ => true);
     }
 
     /// <summary>Disconnects the current subscribers before they get any later message.</summary>
     public void DisconnectSubscribers()
     {
-        _hasOldMessages = false;
+        _origins.Clear();
         if (!keyspace.Channels.HasAny) { return; }
         _messages.Enqueue(new([], [], IsSharded: false, keyspace.Channels.Find(static (_, _, _) => true)));
         Schedule();
@@ -84,11 +87,27 @@ internal sealed class MessageDelivery(RedisKeyspace keyspace)
         }
     }
 
-    /// <summary>Queues a message for the subscribers of this member.</summary>
-    public void Enqueue(ShardId shard, byte[] channel, byte[] text, bool isSharded)
+    /// <summary>Takes a message that another member's replica has published.</summary>
+    public void Received(ShardId shard, byte[] channel, byte[] text, bool isSharded)
+    {
+        lock (keyspace.History.Gate)
+        {
+            NoteOrigin(shard, isRemote: true);
+            Enqueue(channel, text, isSharded);
+        }
+    }
+
+    // Two replicas are at different entries, so a change from one to the other may repeat or skip messages.
+    private void NoteOrigin(ShardId shard, bool isRemote)
+    {
+        if (shard == keyspace.Attached) { return; }
+        if (_origins.TryGetValue(shard, out bool wasRemote) && wasRemote != isRemote) { DisconnectSubscribers(); }
+        _origins[shard] = isRemote;
+    }
+
+    private void Enqueue(byte[] channel, byte[] text, bool isSharded)
     {
         _messages.Enqueue(new Message(channel, text, isSharded));
-        if (shard != keyspace.Attached) { _hasOldMessages = true; }
         Schedule();
     }
 
@@ -100,9 +119,13 @@ internal sealed class MessageDelivery(RedisKeyspace keyspace)
             return;
         }
 
-        Deliver(); // Earlier messages come first.
-        if (!keyspace.Feeds.ReceivesMessagesOf(shard)) { keyspace.Channels.Deliver(channel, message, isSharded); }
-        if (shard != keyspace.Attached) { _hasOldMessages = true; }
+        if (!keyspace.Feeds.ReceivesMessagesOf(shard))
+        {
+            NoteOrigin(shard, isRemote: false);
+            Deliver(); // Earlier messages come first.
+            keyspace.Channels.Deliver(channel, message, isSharded);
+        }
+
         keyspace.Feeds.Publish(shard, channel, message, isSharded);
     }
 
@@ -110,7 +133,8 @@ internal sealed class MessageDelivery(RedisKeyspace keyspace)
     {
         if (keyspace.Channels.HasAny && !keyspace.Feeds.ReceivesMessagesOf(shard))
         {
-            Enqueue(shard, channel, text, isSharded);
+            NoteOrigin(shard, isRemote: false);
+            Enqueue(channel, text, isSharded);
         }
 
         keyspace.Feeds.Publish(shard, channel, text, isSharded);
