@@ -170,6 +170,26 @@ public class CommandLineTests
     }
 
     [Fact]
+    public async Task A_member_that_answers_no_ping_is_not_taken_for_another_protocol()
+    {
+        using var listener = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
+        listener.Start();
+        using var http = new HttpClient(new SocketsHttpHandler
+        {
+            KeepAlivePingDelay = TimeSpan.FromSeconds(1),
+            KeepAlivePingTimeout = TimeSpan.FromSeconds(1),
+        });
+        using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{listener.LocalEndpoint}")
+        {
+            Version = new(2, 0),
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
+        HttpRequestException cause = await Assert.ThrowsAsync<HttpRequestException>(() => http.SendAsync(request));
+        Assert.IsType<HttpProtocolException>(cause.GetBaseException());
+        Assert.False(GrpcTransport.Broken(request.RequestUri!, cause, wasAskedFor: true).IsOtherProtocol);
+    }
+
+    [Fact]
     public async Task Version_is_told_for_people_and_programs()
     {
         (int code, string text, string _) = await RunAsync(["version"]);

@@ -112,7 +112,10 @@ internal sealed class GrpcTransport : ITransport
         bool wasSent = wasAskedFor
             && cause is not HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError };
         Exception root = cause.GetBaseException();
-        bool isOtherProtocol = root is HttpProtocolException { ErrorCode: ProtocolError or Http11Required };
+
+        // HttpClient also reports an unanswered ping as a protocol error, and only the message tells them apart.
+        bool isOtherProtocol = root is HttpProtocolException { ErrorCode: ProtocolError or Http11Required }
+            && !root.Message.Contains("ping", StringComparison.Ordinal);
 
         // The ports of Kafka and of peers, and ports with TLS, close the connection, as a server that dies does.
         bool mayBeOtherPort = wasSent || root is HttpIOException
