@@ -10,18 +10,42 @@ public sealed class ClientLibrarySoakTests(ITestOutputHelper output)
 {
     private const int Records = 1000;
     private const int Wave = 200;
+    private const string Managers = "/usr/local/lib/package-managers";
+
+    private static string[] ReadmeVariables =>
+        [$"TEST_BINARY={ServerProcess.Binary}", $"TEST_CLIENTS={Repository.Path("clients")}"];
 
     [Fact]
-    public void Pip_installs_the_Python_client_from_a_git_URL()
+    public void Pip_installs_the_Python_client_from_a_git_URL_and_its_readme_runs()
     {
         using var library = new ClientLibrary("python");
-        string repository = Directory.CreateDirectory(library.Build).FullName;
-        ClientLibrary.Run(repository, "cp", "-r", Repository.Path("clients"), ".");
-        ClientLibrary.Run(repository, "git", "init");
-        ClientLibrary.Run(repository, "git", "add", ".");
-        ClientLibrary.Run(repository, "git", "-c", "user.name=a", "-c", "user.email=a@a.test", "commit", "-m", "a");
-        library.Install($"git+file://{repository}#subdirectory=clients/python");
-        ClientLibrary.Run(library.Project, [.. library.Interpreter(), "-c", "from quorate import Client"]);
+        library.Install($"{CommitClients(library)}#subdirectory=clients/python");
+        ClientLibrary.Run(library.Project, "cp", "-r", Repository.Path("clients", "python", "tests"), ".");
+        string result = ClientLibrary.Run(
+            library.Project,
+            [.. ReadmeVariables, .. library.Interpreter(), "-m", "unittest", "discover", "tests", "test_readme.py"]);
+        Assert.Matches(@"\nRan [1-9]\d* tests? .*\n\nOK\n", result);
+    }
+
+    [Fact]
+    public void Pnpm_installs_the_TypeScript_client_from_a_git_URL_and_its_readme_runs()
+    {
+        Assert.SkipUnless(File.Exists($"{Managers}/installed"), "run tests/testing-guide/install-managers.sh");
+        using var library = new ClientLibrary("typescript");
+
+        // Only the compiled tests remain of this installation.
+        library.InstallPackage();
+        ClientLibrary.Run(library.Project, "rm", "-r", "node_modules", "package-lock.json");
+        File.WriteAllText(Path.Combine(library.Project, "package.json"), """{"private":true,"type":"module"}""");
+
+        File.WriteAllText(Path.Combine(library.Project, "pnpm-workspace.yaml"), "allowBuilds:\n  quorate: true\n");
+        ClientLibrary.Run(
+            library.Project, $"PATH={Managers}/bin:{Environment.GetEnvironmentVariable("PATH")}", "pnpm", "add",
+            "--store-dir", $"{library.Build}-store", $"{CommitClients(library)}#path:/clients/typescript");
+        string result = ClientLibrary.Run(
+            library.Project,
+            [.. ReadmeVariables, "node", "--test-reporter=tap", "--test-name-pattern=README", "test/package.test.js"]);
+        Assert.Matches(@"\n# pass [1-9]\d*\n# fail 0\n", result);
     }
 
     // The consumers are the examples, which have default settings.
@@ -100,5 +124,16 @@ public sealed class ClientLibrarySoakTests(ITestOutputHelper output)
             await Eventually.HoldsAsync(async () => answer = await ClientLibraryServer.PostAsync($"{url}", request));
             return answer!["parts"]![0]!["results"]!;
         }
+    }
+
+    // Returns the URL of a new repository that has the clients' sources.
+    private static string CommitClients(ClientLibrary library)
+    {
+        string repository = Directory.CreateDirectory($"{library.Build}-repository").FullName;
+        ClientLibrary.Run(repository, "cp", "-r", Repository.Path("clients"), Repository.Path(".gitignore"), ".");
+        ClientLibrary.Run(repository, "git", "init");
+        ClientLibrary.Run(repository, "git", "add", ".");
+        ClientLibrary.Run(repository, "git", "-c", "user.name=a", "-c", "user.email=a@a.test", "commit", "-m", "a");
+        return $"git+file://{repository}";
     }
 }
