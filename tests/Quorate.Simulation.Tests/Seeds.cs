@@ -118,6 +118,7 @@ internal static class Seeds
         ("salvage", 2120002157), // The same as 2110000347.
         ("salvage", 2120002159), // The same as 2120000632.
         ("upgrades", 2200000157), // A growing keyspace began split after split, so a recovery never ended.
+        ("transactions", 2200005255), // A keyspace at its quota split a shard after the final restart.
         ("upgrades", 2200001800), // A leaving replica and another member both delivered a message below level 26.
         ("upgrades", 2200004494), // A new replica repeated messages that another member had sent, below level 26.
         ("upgrades", 2200001884), // A draft was larger than the tiny queue of this seed, and was never admitted.

@@ -10,15 +10,31 @@ namespace Quorate.Simulation;
 /// </summary>
 public sealed record Conversions : SimFault
 {
+    private const int MaxAttempts = 10;
+
     /// <summary>The mean time between two requests.</summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <inheritdoc/>
     public override ImmutableArray<string> Rows => [];
 
-    /// <summary>True until a keyspace's growth has ended, unless it lacks shards and waits for a higher quota.</summary>
+    /// <summary>True until a keyspace's growth has ended, unless it lacks shards and may wait for more quota.</summary>
     internal static bool MustGrow(Keyspace keyspace) => keyspace.TargetShardCount > 0
         && (keyspace.QuotaBytes != QuotaReached.Bytes || keyspace.Shards.Count() >= keyspace.TargetShardCount);
+
+    /// <summary>Removes the quota of each keyspace that still grows, and waits until all growth has ended.</summary>
+    internal static void Finish(SimCluster cluster, TimeSpan within)
+    {
+        for (int attempt = 0; Growing(cluster) is { } keyspace; attempt++)
+        {
+            cluster.Demand(attempt < MaxAttempts, SimCheck.Liveness, $"the growth of {keyspace.Name} does not end");
+            var update = new KvCommand.KeyspaceUpdate(keyspace.Name, QuotaBytes: 0);
+            bool hasEnded = false;
+            cluster.Do(_ => cluster.LeaderOf(cluster.Keeper)!.Do(
+                core => SimCluster.Propose(core, update, _ => hasEnded = true)));
+            cluster.RunUntil(_ => hasEnded && cluster.ReplicasAgree(), within);
+        }
+    }
 
     internal override void Start(SimCluster cluster, Prng random, long end) =>
         Every(cluster, random, Interval, end, () =>
@@ -34,4 +50,7 @@ public sealed record Conversions : SimFault
             var grow = new KvCommand.KeyspaceGrow(name, Shards: 2 + random.Below(3));
             AnyNode(cluster, random).Do(core => SimCluster.Propose(core, grow, static _ => { }));
         });
+
+    private static Keyspace? Growing(SimCluster cluster) =>
+        cluster.LeaderOf(cluster.Keeper)?.Core?.Keyspaces.All.FirstOrDefault(static one => one.TargetShardCount > 0);
 }

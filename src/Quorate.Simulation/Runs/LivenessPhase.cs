@@ -21,6 +21,7 @@ internal static class LivenessPhase
         cluster.RunUntil(c => c.ReplicasAgree(), within);
         cluster.Transactions?.Drain(within);
         foreach (SimWorkload workload in workloads) { workload.Settle(cluster); }
+        Conversions.Finish(cluster, within);
         cluster.RunUntil(c => c.ReplicasAgree(), within);
         Dictionary<(ShardId, int), ulong> before = Hashes(cluster);
         foreach (SimNode node in cluster.Nodes) { node.Crash(SimCrash.LoseUnsynced); }
