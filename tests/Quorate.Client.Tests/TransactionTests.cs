@@ -89,6 +89,21 @@ public sealed class TransactionTests : IDisposable
         Assert.Equal(isSentAgain ? 2 : 1, _servers.All.Count);
     }
 
+    [Fact]
+    public async Task A_refused_transaction_is_sent_again_only_after_the_time_that_the_server_names()
+    {
+        _servers.OnCall = static (_, number) => Task.FromResult<object>(TransactionRpc.AnswerOf(
+            number == 0 ? 429 : 200, """{"committed":true}"""u8.ToArray(), retryAfter: TimeSpan.FromSeconds(3)));
+        using QuorateClient client = _servers.Client(static options => options.CallTimeout = TimeSpan.FromHours(1));
+
+        Task running = client.RunTransactionAsync(Put);
+        _servers.Time.Advance(TimeSpan.FromSeconds(2));
+        Assert.Single(_servers.All);
+        _servers.Time.Advance(TimeSpan.FromSeconds(3));
+        await running;
+        Assert.Equal(2, _servers.All.Count);
+    }
+
     [Theory]
     [InlineData(429, typeof(UnavailableException))]
     [InlineData(507, typeof(RefusedException))]

@@ -20,6 +20,7 @@ class Response:
     status: int
     body: bytes
     keeps_connection: bool
+    retry_after: int
 
 
 class Exchange:
@@ -58,7 +59,9 @@ class Exchange:
             while await self._more():
                 pass
             body, keeps_connection = bytes(self._buffer), False
-        return Response(status, body, keeps_connection and not self._buffer)
+        seconds = headers.get(b"retry-after", b"")
+        retry_after = int(seconds) if status == 429 and seconds.isdigit() and len(seconds) < 10 else 0
+        return Response(status, body, keeps_connection and not self._buffer, retry_after)
 
     async def _chunks(self) -> bytes:
         chunks = []

@@ -30,6 +30,7 @@ from ._values import Json
 RETRY_WINDOW = 9 * 60.0  # The cluster forgets an id after ten minutes, so a later attempt could commit again.
 CONNECT_TIMEOUT = 3.0
 ANSWER_TIMEOUT = 10.0  # A member answers within 7 s, even without a leader.
+MAX_RETRY_AFTER = 5.0
 MAX_IDLE_TIME = 30.0  # Firewalls forget idle connections without closing them.
 TRACEPARENT = re.compile(r"[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}")
 MAY_HAVE_COMMITTED = "The transaction may have committed, or may still commit."
@@ -88,6 +89,7 @@ class _Call:
     expects: str | None
     time_left: Callable[[], float]
     may_have_run: bool = False
+    retry_after: int = 0
 
 
 class Transport:
@@ -190,6 +192,9 @@ class Transport:
             self._preferred = (index + 1) % count
             if gives_up():
                 break
+            if call.retry_after > 0:
+                await self.io.sleep(max(0, min(call.retry_after, MAX_RETRY_AFTER, call.time_left())))
+                call.retry_after = 0
             if attempts % count == 0:
                 await back_off(self.io, attempts // count, first=0.05)
         raise error
@@ -251,6 +256,7 @@ class Transport:
                 raise NotHttpError from None
             raise
         self._speak_http.add(endpoint)
+        call.retry_after = response.retry_after
         if response.keeps_connection:
             self._idle_of(endpoint).append((connection, Stopwatch()))
         else:

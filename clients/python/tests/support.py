@@ -69,7 +69,9 @@ class Request:
 class Mock:
     """A member that answers with a function, or with a list of answers whose last one repeats."""
 
-    def __init__(self, test: TestCase, answers: Callable[[Request], Answer] | list[Answer]) -> None:
+    def __init__(
+        self, test: TestCase, answers: Callable[[Request], Answer] | list[Answer], retry_after: int = 0
+    ) -> None:
         requests: list[Request] = []
 
         class Handler(BaseHTTPRequestHandler):
@@ -89,6 +91,8 @@ class Mock:
                 data = answer[1] if isinstance(answer[1], bytes) else json.dumps(answer[1]).encode()
                 self.send_response_only(answer[0])
                 self.send_header("Content-Length", str(len(data)))
+                if retry_after:
+                    self.send_header("Retry-After", str(retry_after))
                 self.end_headers()
                 self.wfile.write(data)
 

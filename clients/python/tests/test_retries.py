@@ -34,6 +34,12 @@ class Retries(TestCase):
         member = Mock(self, answer)
         return member
 
+    def test_a_refused_request_waits_for_the_time_that_the_member_names(self) -> None:
+        member = Mock(self, [error(429, "unavailable"), COMMITTED], retry_after=1)
+        start = time.monotonic()
+        connect(self, member.url).transaction(write)
+        self.assertGreater(time.monotonic() - start, 0.9)
+
     def test_the_same_request_goes_to_each_member_until_one_answers(self) -> None:
         answers: list[Answer] = [error(429, "conflict"), error(503, "outcome-unknown"), None, (200, b"<p>"), COMMITTED]
         members = [Mock(self, [answer]) for answer in answers]

@@ -8,6 +8,7 @@ import { parse, stringify } from "./json.js";
 
 /** The cluster forgets an id after ten minutes, and could then commit it again. */
 export const RETRY_WINDOW_MS = 9 * 60_000;
+const MAX_RETRY_AFTER_MS = 5000;
 const CONNECT_TIMEOUT_MS = 3_000;
 const ANSWER_TIMEOUT_MS = 10_000; // A member answers within 7 s, even without a leader.
 const CONTINUE_TIMEOUT_MS = 2_000; // Some proxies never answer "Expect: 100-continue".
@@ -50,7 +51,9 @@ export interface Answer<T> {
   body: T;
 }
 
-type Attempt = { status: number; text: string } | { error: Error; wasSent: boolean; isUntrusted: boolean };
+type Attempt =
+  | { status: number; text: string; retryAfterMs: number }
+  | { error: Error; wasSent: boolean; isUntrusted: boolean };
 
 export class Transport {
   readonly #endpoints: URL[];
@@ -146,6 +149,10 @@ export class Transport {
       if (options.givesUp?.() || signal?.aborted) {
         break;
       }
+      if ("status" in attempt && attempt.status === 429 && attempt.retryAfterMs > 0) {
+        const pauseMs = Math.max(0, Math.min(attempt.retryAfterMs, limit - elapsed()));
+        await sleep(pauseMs, undefined, { signal }).catch(() => undefined);
+      }
       if (++attempts % count === 0) {
         await backOff(attempts / count, 50);
       }
@@ -230,7 +237,8 @@ export class Transport {
           if (!wasSent) {
             request.destroy(); // The server still waits for the body.
           }
-          resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() });
+          const retryAfterMs = Math.min(1000 * Number(response.headers["retry-after"]), MAX_RETRY_AFTER_MS);
+          resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString(), retryAfterMs });
         });
       });
       signal?.addEventListener("abort", expire);

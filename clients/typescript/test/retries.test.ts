@@ -24,6 +24,13 @@ function slowMock(t: TestContext, seconds: number, ...answers: Answer[]) {
   return mock(t, () => answers[count++ % answers.length] ?? null);
 }
 
+test("a refused request waits for the time that the member names", async (t) => {
+  const { url } = await mock(t, [error(429, "unavailable"), COMMITTED], { "retry-after": "1" });
+  const start = performance.now();
+  await connect(url).transaction(write);
+  assert.ok(performance.now() - start > 900);
+});
+
 test("the same request goes to each member until one answers", async (t) => {
   const answers: Answer[] = [error(429, "conflict"), error(503, "outcome-unknown"), null, [200, "<p>"], COMMITTED];
   const members = await Promise.all(answers.map((answer) => mock(t, [answer])));

@@ -46,7 +46,11 @@ export async function post(body: string, path = "/v1/transactions"): Promise<[nu
 }
 
 /** Starts a member that answers with a function, or with a list of answers that repeats. */
-export async function mock(t: TestContext, answers: Answer[] | ((request: Request) => Answer | Promise<Answer>)) {
+export async function mock(
+  t: TestContext,
+  answers: Answer[] | ((request: Request) => Answer | Promise<Answer>),
+  answerHeaders: Record<string, string> = {},
+) {
   const requests: Request[] = [];
   const serve = async (incoming: http.IncomingMessage, response: http.ServerResponse) => {
     const body = await text(incoming);
@@ -55,7 +59,7 @@ export async function mock(t: TestContext, answers: Answer[] | ((request: Reques
     const request = { path, text: body, id, traceparent: headers.traceparent, clientPort: socket.remotePort };
     const count = requests.push(request);
     const answer = Array.isArray(answers) ? answers[(count - 1) % answers.length] : await answers(request);
-    return answer ? response.writeHead(answer[0]).end(answer[1]) : socket.destroy();
+    return answer ? response.writeHead(answer[0], answerHeaders).end(answer[1]) : socket.destroy();
   };
   const server = http.createServer({ keepAliveTimeout: 0 }, (incoming, response) => void serve(incoming, response));
   await once(server.listen(0, "127.0.0.1"), "listening");

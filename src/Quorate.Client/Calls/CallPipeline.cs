@@ -18,6 +18,9 @@ internal sealed class CallPipeline(
     // Longer than a member that is well takes, and shorter than callers wait.
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(250);
 
+    // A proxy may name any time, but another endpoint can recover sooner.
+    private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(5);
+
     private readonly ImmutableArray<Uri> _addresses = [.. options.Endpoints];
     private readonly long _start = options.Time.GetTimestamp();
 
@@ -150,7 +153,8 @@ internal sealed class CallPipeline(
                 if (next.WithNewToken) { tokens.Reject(token); }
                 if (next.IsOver) { return End(last, next.IsLate); }
                 record.Retried();
-                if (next.Pause > TimeSpan.Zero) { await Task.Delay(next.Pause, options.Time, stop.Token).ConfigureAwait(false); }
+                TimeSpan pause = next.Pause + (last.RetryAfter < MaxRetryAfter ? last.RetryAfter : MaxRetryAfter);
+                if (pause > TimeSpan.Zero) { await Task.Delay(pause, options.Time, stop.Token).ConfigureAwait(false); }
             }
         }
         catch (OperationCanceledException e)

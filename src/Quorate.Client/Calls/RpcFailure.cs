@@ -14,6 +14,9 @@ internal sealed class RpcFailure(StatusCode status, string message, bool wasSent
     /// <summary>True if the endpoint broke the rules of HTTP/2, as the port of another protocol does.</summary>
     public bool IsOtherProtocol { get; init; }
 
+    /// <summary>How long an overloaded server asks the client to wait.</summary>
+    public TimeSpan RetryAfter { get; init; }
+
     /// <summary>The "error" of an answer in JSON. It is undefined for other failures.</summary>
     public JsonElement Error { get; init; }
 

@@ -31,8 +31,9 @@ internal static class TransactionRpc
     /// <param name="status">The HTTP status.</param>
     /// <param name="body">The JSON.</param>
     /// <param name="isTransaction">False for the other routes, which share the statuses and errors.</param>
+    /// <param name="retryAfter">The header Retry-After.</param>
     /// <exception cref="RpcFailure">It reports neither success nor a failed condition.</exception>
-    public static BytesValue AnswerOf(int status, byte[] body, bool isTransaction = true)
+    public static BytesValue AnswerOf(int status, byte[] body, bool isTransaction = true, TimeSpan retryAfter = default)
     {
         JsonElement root = default;
         try
@@ -78,7 +79,12 @@ internal static class TransactionRpc
                 + "It is etcd, an older version of Quorate, or a port that serves only gRPC.";
         }
 
-        throw new RpcFailure(code, message, wasSent: true) { Kind = kind, Error = error };
+        throw new RpcFailure(code, message, wasSent: true)
+        {
+            Kind = kind,
+            Error = error,
+            RetryAfter = status == 429 ? retryAfter : default,
+        };
     }
 
     /// <summary>A field of an object; undefined if there is no such field or no object.</summary>

@@ -63,7 +63,8 @@ internal sealed class GrpcTransport : ITransport
             {
                 await response.Content.LoadIntoBufferAsync(_mostAnswerBytes, cancellationToken).ConfigureAwait(false);
                 byte[] bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
-                return (TResponse)(object)TransactionRpc.AnswerOf((int)response.StatusCode, bytes, isTransaction);
+                return (TResponse)(object)TransactionRpc.AnswerOf(
+                    (int)response.StatusCode, bytes, isTransaction, response.Headers.RetryAfter?.Delta ?? default);
             }
 
             Stream body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);

@@ -185,7 +185,7 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
             bool spansRecovery = request.Client is not null && node.LostMembers.Count != givenUp;
             if (spansRecovery || (waitsForWindow && place is null))
             {
-                TransactionOutcome refusal = new(TransactionStatus.Unavailable, []);
+                TransactionOutcome refusal = new(TransactionStatus.Unavailable, []) { IsExcess = !spansRecovery };
                 await reservation.EndAttemptAsync(plan, refusal).ConfigureAwait(false);
                 return refusal;
             }

@@ -52,9 +52,26 @@ internal sealed class TransactionWindow(DoorScheduler scheduler)
             }
 
             place.Admitted = new();
-            return WaitAsync(line, (line.Waiting ??= []).AddLast(place), now, stop);
+            LinkedListNode<Place> waiting = line.Queue(place);
+            Shed(line, now);
+            return WaitAsync(line, waiting, now, stop);
         }
     }
+
+    // In overload, the oldest transactions would wait in vain, and hold the memory that new requests need.
+    private void Shed(Line line, long now)
+    {
+        while (IsOverloaded(line, now) && line.Waiting!.Count > 1 && line.WaitingBytes > SizeOf(line))
+        {
+            line.LastOverload = now;
+            scheduler.Begin(line.Remove(line.Waiting.First!).Admitted!.SetResult);
+        }
+    }
+
+    private bool IsOverloaded(Line line, long now) =>
+        line.LastOverload is { } last && scheduler.GetElapsedTime(last, now) < line.Period;
+
+    private long SizeOf(Line line) => MinBytes + Math.Max(line.CompletedBytes, line.PreviousBytes);
 
     private void Leave(Line line, Place place)
     {
@@ -75,11 +92,10 @@ internal sealed class TransactionWindow(DoorScheduler scheduler)
             while (line.Waiting is { First: { } oldest, Last: { } newest } && HasRoom(line, now))
             {
                 // Behind a long queue, only the newest request has a client that will wait for its answer.
-                LinkedListNode<Place> next =
-                    scheduler.GetElapsedTime(oldest.Value.Since, now) < line.Period ? oldest : newest;
-                line.Waiting.Remove(next);
-                line.Admit(next.Value, now);
-                (admitted ??= []).Add(next.Value);
+                bool isLong = scheduler.GetElapsedTime(oldest.Value.Since, now) >= line.Period;
+                Place next = line.Remove(isLong || IsOverloaded(line, now) ? newest : oldest);
+                line.Admit(next, now);
+                (admitted ??= []).Add(next);
             }
 
             if (line.Running == 0) { _lines.Remove(line.Shards); }
@@ -91,7 +107,7 @@ internal sealed class TransactionWindow(DoorScheduler scheduler)
     private bool HasRoom(Line line, long now)
     {
         StartPeriod(line, now);
-        return line.RunningBytes < MinBytes + Math.Max(line.CompletedBytes, line.PreviousBytes);
+        return line.RunningBytes < SizeOf(line);
     }
 
     private void StartPeriod(Line line, long now)
@@ -115,10 +131,16 @@ internal sealed class TransactionWindow(DoorScheduler scheduler)
             {
                 waiting.Value.Waited = scheduler.GetElapsedTime(began);
                 if (waiting.Value.IsRunning) { return waiting.Value; }
+                if (waiting.List is null) { return null; }
                 left = MaxStall - scheduler.GetElapsedTime(Math.Max(began, line.LastProgress));
                 if (left.TotalMilliseconds < 1 || waiting.Value.Waited >= MaxWait || stop.IsCancellationRequested)
                 {
-                    line.Waiting!.Remove(waiting);
+                    if (stop.IsCancellationRequested && waiting.Value.Waited >= line.Period)
+                    {
+                        line.LastOverload = scheduler.GetTimestamp();
+                    }
+
+                    line.Remove(waiting);
                     return null;
                 }
             }
@@ -140,7 +162,7 @@ internal sealed class TransactionWindow(DoorScheduler scheduler)
         /// <summary>True from its admission until it leaves.</summary>
         public bool IsRunning { get; set; }
 
-        /// <summary>Completes when it may begin; null if it has not waited.</summary>
+        /// <summary>Completes when it may begin or is refused; null if it has not waited.</summary>
         public TaskCompletionSource? Admitted { get; set; }
 
         /// <summary>Leaves the window. A second call does nothing.</summary>
@@ -155,7 +177,12 @@ internal sealed class TransactionWindow(DoorScheduler scheduler)
     {
         public ulong Shards => shards;
 
-        public LinkedList<Place>? Waiting { get; set; }
+        public LinkedList<Place>? Waiting { get; private set; }
+
+        public long WaitingBytes { get; private set; }
+
+        // When a client last left after a long wait, or a transaction was last refused because of that.
+        public long? LastOverload { get; set; }
 
         public int Running { get; private set; }
 
@@ -175,6 +202,19 @@ internal sealed class TransactionWindow(DoorScheduler scheduler)
         public long CompletedBytes { get; set; }
 
         public long PreviousBytes { get; set; }
+
+        public LinkedListNode<Place> Queue(Place place)
+        {
+            WaitingBytes += place.Bytes;
+            return (Waiting ??= []).AddLast(place);
+        }
+
+        public Place Remove(LinkedListNode<Place> waiting)
+        {
+            Waiting!.Remove(waiting);
+            WaitingBytes -= waiting.Value.Bytes;
+            return waiting.Value;
+        }
 
         public void Admit(Place place, long now)
         {

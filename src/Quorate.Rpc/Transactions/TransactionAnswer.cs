@@ -28,6 +28,9 @@ internal sealed record TransactionAnswer(int Status, ReadOnlyMemory<byte> Body)
     /// <summary>The error that the JSON reports, if any.</summary>
     public TransactionError? Error { get; private init; }
 
+    /// <inheritdoc cref="TransactionOutcome.IsExcess"/>
+    public bool IsExcess { get; private init; }
+
     /// <summary>The answer for an error.</summary>
     public static TransactionAnswer Of(TransactionError error) =>
         Of(error.Status, BodyOf(error)) with { Error = error };
@@ -53,7 +56,7 @@ internal sealed record TransactionAnswer(int Status, ReadOnlyMemory<byte> Body)
         else if (error is null) { body["parts"] = PartsOf(request, results, plannerOf); }
         if (error is not null || results.Sum(static one => one.Result.Bytes.Length) <= RequestMemory.SmallBytes)
         {
-            return Of(error?.Status ?? 200, body) with { Error = error };
+            return Of(error?.Status ?? 200, body) with { Error = error, IsExcess = outcome.IsExcess };
         }
 
         return new(200, Body: default)

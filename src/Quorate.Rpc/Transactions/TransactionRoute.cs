@@ -29,6 +29,7 @@ internal sealed class TransactionRoute(ServedKeyspace served, DoorMeters meters)
 
     private const int BodyCopies = 5; // As received, parsed, decoded, planned, and as a command.
     private const int ResultCopies = 5; // As received, decoded, and as UTF-16 text or base64.
+    private const int MinRetrySeconds = 5; // From the arrival of a request that an overload has displaced.
 
     private static readonly ImmutableDictionary<string, MessageAction> Actions = new Dictionary<string, MessageAction>
     {
@@ -52,7 +53,7 @@ internal sealed class TransactionRoute(ServedKeyspace served, DoorMeters meters)
         memory.Input = context.Features.Get<InputWindow.Turn>();
         try
         {
-            long begun = CallMeter.Begin();
+            (long begun, long arrived) = (CallMeter.Begin(), memory.Scheduler.GetTimestamp());
             TransactionAnswer answer = await AnswerAsync(context, memory);
             Record(context, answer, begun);
 
@@ -65,6 +66,10 @@ internal sealed class TransactionRoute(ServedKeyspace served, DoorMeters meters)
 
             memory.Requests.Shrink(0);
             HttpResponse response = context.Response;
+
+            // Quick refusals and quick retries would multiply an overload.
+            int seconds = MinRetrySeconds - (int)memory.Scheduler.GetElapsedTime(arrived).TotalSeconds;
+            if (answer.IsExcess && seconds > 0) { response.Headers.RetryAfter = $"{seconds}"; }
             response.StatusCode = answer.Status;
             response.ContentType = "application/json";
             response.ContentLength = answer.Length;

@@ -66,6 +66,9 @@ public sealed record TransactionOutcome(TransactionStatus Status, ImmutableArray
     /// <summary>True if an earlier request with the same id had this outcome.</summary>
     public bool IsRepeated { get; init; }
 
+    /// <summary>True if the transaction has not begun, because too many others run or wait.</summary>
+    public bool IsExcess { get; init; }
+
     /// <summary>True if nothing has happened, and another attempt may succeed.</summary>
     public bool IsTransient => Status is TransactionStatus.Moved or TransactionStatus.Wait or TransactionStatus.Conflict
         or TransactionStatus.Aborted or TransactionStatus.Unavailable or TransactionStatus.LacksMemory;

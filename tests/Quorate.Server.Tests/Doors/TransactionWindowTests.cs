@@ -109,6 +109,24 @@ public sealed class TransactionWindowTests : IDisposable
         Assert.Equal((true, false), (EnterAsync().IsCompleted, EnterAsync().IsCompleted));
     }
 
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(3, 2)]
+    public async Task The_oldest_are_refused_only_after_a_client_has_waited_long_and_left(int seconds, int refused)
+    {
+        SynchronizationContext.SetSynchronizationContext(null);
+        using var gone = new CancellationTokenSource();
+        using Place? running = await EnterAsync();
+        Task<Place?> abandoned = _window.EnterAsync([Part(1), Part(2)], gone.Token).AsTask();
+        _time.Advance(TimeSpan.FromSeconds(seconds));
+        await gone.CancelAsync();
+        Assert.Null(await abandoned);
+
+        Task<Place?>[] later = [EnterAsync(), EnterAsync(), EnterAsync()];
+        Assert.All(await Task.WhenAll(later[..refused]), Assert.Null);
+        Assert.DoesNotContain(later[refused..], static place => place.IsCompleted);
+    }
+
     private static PlannedPart Part(ulong shard) => new(new ShardId(shard), new byte[Bytes / 2]);
 
     private Task<Place?> EnterAsync(ulong participant = 2) =>
