@@ -152,4 +152,7 @@ public static partial class FeatureLevel
 
     /// <summary>A short range of a long Redis list is read by lookups instead of a cursor.</summary>
     public const int ListLookups = SixthRelease;
+
+    /// <summary>A shard with only learners left gets a voter on a drained member, if no other member votes.</summary>
+    public const int DrainedLastVoters = SixthRelease;
 }

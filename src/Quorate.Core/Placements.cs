@@ -421,7 +421,11 @@ public abstract record PlacementChange
     /// <param name="ActivatesMap">
     /// True to activate the placement map. Until the map is activated, it records nothing, even if members change.
     /// </param>
-    public sealed record Cluster(ImmutableArray<Placement> All, bool ActivatesMap) : PlacementChange;
+    public sealed record Cluster(ImmutableArray<Placement> All, bool ActivatesMap) : PlacementChange
+    {
+        /// <summary>True from <see cref="FeatureLevel.DrainedLastVoters"/> on.</summary>
+        public bool UsesDrainedVoters { get; init; }
+    }
 
     /// <summary>
     /// Sets the desired role of a node's replica of a shard, which adds or removes the replica if necessary.

@@ -313,7 +313,11 @@ internal sealed partial class Replica
 
         if (StoresPlacementMap)
         {
-            ChangePlacementMap(new PlacementChange.Cluster(Members.Placements, ActivatesMap: false), entry.Index);
+            var members = new PlacementChange.Cluster(Members.Placements, ActivatesMap: false)
+            {
+                UsesDrainedVoters = AppliedLevel >= FeatureLevel.DrainedLastVoters,
+            };
+            ChangePlacementMap(members, entry.Index);
         }
 
         // The next entry records on every disk of the new group that this entry is committed. A group that shrank from

@@ -68,7 +68,7 @@ internal sealed class PlacementBook
                 break;
             case PlacementChange.Cluster cluster:
                 ImmutableArray<Placement> before = _cluster;
-                Follow(cluster.All, at, store);
+                Follow(cluster.All, cluster.UsesDrainedVoters, at, store);
                 Assign(StandbyRoles.After(Table!, before, _cluster), keyspaces, at, store);
                 ResizeVolumes(keyspaces.All.Concat(keyspaces.Restoring), store);
                 if (Table!.DistributesStandby) { FillStandbys(Table.All, keyspaces, at, store); }
@@ -304,7 +304,7 @@ internal sealed class PlacementBook
         ResizeVolumes(keyspaces.All, store);
     }
 
-    private void Follow(ImmutableArray<Placement> cluster, LogIndex at, IStoreWriter store)
+    private void Follow(ImmutableArray<Placement> cluster, bool usesDrainedVoters, LogIndex at, IStoreWriter store)
     {
         Placement[] gone = [.. _cluster.Where(member => cluster.All(other => other.Node != member.Node)).Select(static member => member with { Role = ReplicaRole.None })];
         Placement[] changed = [.. cluster.Except(_cluster), .. gone];
@@ -323,6 +323,14 @@ internal sealed class PlacementBook
             foreach (Placement member in changes)
             {
                 wanted = With(wanted, member.Node, member.Role, store);
+            }
+
+            // Without a desired voter, the group could never change again, not even to remove the lost replicas.
+            if (usesDrainedVoters && isLost && shard.ReplicationFactor == 0
+                && wanted.Max(static placement => placement.Role) == ReplicaRole.Learner)
+            {
+                wanted = cluster.Where(static member => member.Role == ReplicaRole.Voter)
+                    .Aggregate(wanted, (all, member) => With(all, member.Node, ReplicaRole.Voter, store));
             }
 
             Want(shard, wanted, at, store);
