@@ -18,6 +18,7 @@ public sealed class SimNetwork
     private readonly long[,] _bytesPerSecond;
     private readonly SimConnection?[,] _connections;
     private readonly Dictionary<string, long> _noted = [];
+    private readonly Dictionary<(int From, int To), long> _lastOrderedArrivals = [];
     private long _lastArrival;
 
     internal SimNetwork(SimCluster cluster, int nodes, Prng random)
@@ -60,6 +61,9 @@ public sealed class SimNetwork
 
     /// <summary>When the last datagram that was sent before healing arrives. It may carry a command, also of a life that is over.</summary>
     public long LateUntil { get; private set; }
+
+    /// <summary>From this time on, no datagram overtakes another one of its link.</summary>
+    internal long OrderedFrom { get; set; } = long.MaxValue;
 
     /// <summary>True if frames travel in streams.</summary>
     public bool HasStreams => _cluster.Options.Streams;
@@ -183,6 +187,12 @@ public sealed class SimNetwork
         for (int i = 0; i < copies; i++)
         {
             long delay = OneDelay(from, to);
+            if (_cluster.Now >= OrderedFrom)
+            {
+                delay = Math.Max(delay, _lastOrderedArrivals.GetValueOrDefault((from, to)) + 1 - _cluster.Now);
+                _lastOrderedArrivals[(from, to)] = _cluster.Now + delay;
+            }
+
             _cluster.Note(from, $"send to n{to + 1}, {(i == 0 ? "there" : "once more")} in {delay} us: {FrameText.Format(frame)}");
             _lastArrival = Math.Max(_lastArrival, _cluster.Now + delay);
             SimFrame? seen = _cluster.Observer?.Sends(_cluster.Now, from, to, frame, _cluster.Now + delay);

@@ -119,6 +119,10 @@ internal static class Seeds
         ("salvage", 2120002159), // The same as 2120000632.
         ("upgrades", 2200000157), // A growing keyspace began split after split, so a recovery never ended.
         ("transactions", 2200005255), // A keyspace at its quota split a shard after the final restart.
+        ("quorum-loss", 2200008423), // The check counted a replica that the map had dropped before the loss.
+        ("quorum-loss", 2200008486), // A shard got no voter, because the last one was being drained.
+        ("groups", 2200010489), // The healed network kept reordering the tiny chunks of a snapshot.
+        ("splits", 2200010761), // Slow flushes of tiny memtables outlasted a write's short timeout.
         ("upgrades", 2200001800), // A leaving replica and another member both delivered a message below level 26.
         ("upgrades", 2200004494), // A new replica repeated messages that another member had sent, below level 26.
         ("upgrades", 2200001884), // A draft was larger than the tiny queue of this seed, and was never admitted.

@@ -14,6 +14,7 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
 {
     private readonly Dictionary<(int Node, ShardId Shard), (LogIndex Durable, LogIndex Kept)> _replicas = [];
     private readonly SortedDictionary<ShardId, LogIndex> _committed = [];
+    private readonly HashSet<(int Node, ShardId Shard)> _dropped = [];
     private bool _isLost;
 
     /// <summary>True once acknowledged writes may have been lost.</summary>
@@ -62,6 +63,7 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
     public void QuorumLost()
     {
         _isLost = true;
+        NoteDroppedReplicas();
         cluster.Wire.QuorumLost();
         cluster.Placements.QuorumLost();
         foreach (IKindInvariant invariant in cluster.Invariants) { invariant.QuorumLost(); }
@@ -76,6 +78,7 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
         {
             case "replica-removed" or "replica-left" or "keyspace-deleted":
                 _replicas.Remove((node, change.Shard));
+                _dropped.Remove((node, change.Shard));
                 break;
             case "entries-dropped":
                 LogIndex applied = cluster.Nodes[node].Core!.StatusOf(change.Shard)!.Applied;
@@ -93,6 +96,21 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
         }
     }
 
+    // A recovery uses no replica that the map has dropped, even if its member has not learned that yet.
+    private void NoteDroppedReplicas()
+    {
+        SimNode[] survivors = [.. cluster.Nodes.Where(static node => node is { IsGivenUp: false, Core: not null })];
+        PlacementTable[] maps =
+            [.. survivors.Select(static node => node.Core!.Map.Placements).OfType<PlacementTable>()];
+        foreach (SimNode node in survivors)
+        {
+            _dropped.UnionWith(node.Core!.GetRecoveryReport().Replicas
+                .Where(replica => maps.Any(map => replica.Id < map.Next && map.Find(replica.Shard) is { } shard
+                    && shard.Desired.All(desired => desired.Replica != replica.Id)))
+                .Select(replica => (node.Index, replica.Shard)));
+        }
+    }
+
     private void Leads(SimNode node, ShardId shard)
     {
         cluster.Demand(!node.IsGivenUp, SimCheck.Logs, $"{shard}: the given-up {node.Id} begins a second history");
@@ -106,6 +124,7 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
             $"{shard}: {node.Id} leads with the entries up to {inherited}; a survivor had committed {kept}");
     }
 
-    private LogIndex KeptOf(ShardId shard) => cluster.Nodes.Where(static node => !node.IsGivenUp)
-        .Select(node => _replicas.GetValueOrDefault((node.Index, shard)).Kept).Max();
+    private LogIndex KeptOf(ShardId shard) => cluster.Nodes
+        .Where(node => !node.IsGivenUp && !_dropped.Contains((node.Index, shard)))
+        .Select(node => _replicas.GetValueOrDefault((node.Index, shard)).Kept).DefaultIfEmpty().Max();
 }

@@ -11,6 +11,9 @@ public static class SimRun
     // A comparison reads the whole store, which grows with the run: so many of them, however long it is.
     private const int MostComparisons = 1_000;
 
+    // TCP never reorders frames, so a snapshot may take a timeout for each chunk that is overtaken.
+    private const long ReorderingMicros = 30_000_000;
+
     // What clients are told after the faults must be right too.
     private static readonly TimeSpan After = TimeSpan.FromSeconds(5);
 
@@ -77,6 +80,7 @@ public static class SimRun
         if (cluster.Recovery is null) { verdict?.StopMembers(plan.HealWithin); }
         cluster.Note(-1, $"faults end; all is healed");
         cluster.Heal(withDamage: !plan.DemandsRecovery);
+        cluster.Network.OrderedFrom = cluster.Now + ReorderingMicros;
         foreach (SimFault fault in plan.Faults) { fault.Mend(cluster, plan.HealWithin); }
         if (plan.NeedsEveryWorkload) { RunStarved(cluster, plan); }
         if (plan.DemandsRecovery) { LivenessPhase.Run(cluster, plan.Workloads, plan.HealWithin); }

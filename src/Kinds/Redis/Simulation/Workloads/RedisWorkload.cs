@@ -255,8 +255,12 @@ public abstract record RedisWorkload : SimWorkload
             if (command[0] == "RENAME" && error.Text == "ERR no such key") { return new(Fate.Refused, null); }
             Cluster.Demand(error.IsRefusal, SimCheck.Answers, $"{string.Join(' ', command)} is answered {error.Text}");
 
-            // Some seeds let so few reads wait that even a GET overloads a healthy member.
-            bool isOverloaded = Cluster.Options.MaxWaitingReads < 10
+            // Some seeds let so few reads wait that even a GET overloads a healthy member. In others, flushing the
+            // waiting memtables, with two jobs for each, can take longer than a write may wait.
+            SimOptions options = Cluster.Options;
+            bool flushesSlowly = 2L * options.Engine.MaxWaitingMemTables * options.MaxJobMicros
+                > 1000L * options.RequestTicks * options.TickMilliseconds;
+            bool isOverloaded = (options.MaxWaitingReads < 10 || flushesSlowly)
                 && error.Text.StartsWith("TRYAGAIN too many", StringComparison.Ordinal);
 
             // Others have so short a queue of writes that a large draft never fits.
