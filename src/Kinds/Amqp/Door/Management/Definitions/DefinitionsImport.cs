@@ -1,7 +1,9 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quorate.Amqp.Machine;
 using Quorate.Core;
+using Quorate.Node;
 
 namespace Quorate.Amqp.Door.Management.Definitions;
 
@@ -14,8 +16,8 @@ internal sealed class DefinitionsImport
 
     private static readonly string[] Sections = ["vhosts", "exchanges", "queues", "bindings"];
 
-    // A rehearsal holds a file's topology in memory, so a process runs one at a time.
-    private static readonly SemaphoreSlim Turn = new(1);
+    // A rehearsal holds a file's topology in memory, so a member runs one at a time.
+    private static readonly ConditionalWeakTable<INodeClient, SemaphoreSlim> Turns = [];
 
     private readonly AdminCall _call;
     private readonly DefinitionsFile _file;
@@ -67,7 +69,8 @@ internal sealed class DefinitionsImport
     private static async ValueTask ServeAsync(AdminCall call, bool applies)
     {
         await Authorize(call).ConfigureAwait(false);
-        await Turn.WaitAsync(call.Stop).ConfigureAwait(false);
+        SemaphoreSlim turn = Turns.GetValue(call.Node, static _ => new(1));
+        await turn.WaitAsync(call.Stop).ConfigureAwait(false);
         try
         {
             var import = new DefinitionsImport(call);
@@ -76,7 +79,7 @@ internal sealed class DefinitionsImport
         }
         finally
         {
-            Turn.Release();
+            turn.Release();
         }
     }
 
