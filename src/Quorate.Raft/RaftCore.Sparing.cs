@@ -14,6 +14,9 @@ public sealed partial class RaftCore
     // lost its log, or may be about to discard its log.
     private readonly SortedDictionary<ReplicaId, long> _lastRecallTick = [];
 
+    // The tick at which each peer last reported that it has reached _requiredLast, but not _requiredApplied.
+    private readonly SortedDictionary<ReplicaId, long> _unappliedTick = [];
+
     // The tick at which each peer last reported that it has reached _requiredLast and _requiredApplied.
     private readonly SortedDictionary<ReplicaId, long> _caughtUpTick = [];
 
@@ -27,8 +30,9 @@ public sealed partial class RaftCore
     /// <summary>
     /// True once a quorum of other voters has stored and applied everything that this replica had at the time of
     /// <see cref="BeginDiscardCheck"/>. In a group of two voters, the other voter suffices. If several replicas run
-    /// this check at the same time, the replica with the lowest ID may be discarded first. The result is false in joint
-    /// consensus, and for one heartbeat interval after the check began.
+    /// this check at the same time, the replica with the lowest ID may be discarded first. If those others have
+    /// stopped applying, they only need to store the entries. The result is false in joint consensus, and for one
+    /// heartbeat interval after the check began.
     /// </summary>
     public bool CanBeDiscarded
     {
@@ -38,8 +42,10 @@ public sealed partial class RaftCore
             int needed = Math.Min((_membership.Voters.Length / 2) + 1, others);
             bool hasWaitedForOtherChecks = _ticks - _discardCheckTick > _options.HeartbeatTicks;
             return needed > 0 && hasWaitedForOtherChecks && !_membership.IsJoint &&
-                _membership.Voters.Count(id =>
-                    IsRecent(_caughtUpTick, id) && (id > _id || !IsRecent(_lastRecallTick, id))) >= needed;
+                _membership.Voters.Any(id => IsRecent(_caughtUpTick, id)) &&
+                _membership.Voters.Count(id => IsRecent(_lastRecallTick, id)
+                    ? id > _id && (IsRecent(_caughtUpTick, id) || HasStoppedApplying(id))
+                    : IsRecent(_caughtUpTick, id)) >= needed;
         }
     }
 
@@ -61,14 +67,22 @@ public sealed partial class RaftCore
     /// </summary>
     public bool CanTakeOver(ReplicaId other) => IsRecent(_caughtUpTick, other) && !IsRecent(_lastRecallTick, other);
 
+    // A peer that is being rebuilt reports its vote floor as its last entry. But it has applied nothing, and its Recall
+    // messages end after RecallElectionTimeouts.
+    private bool HasStoppedApplying(ReplicaId peer) => IsRecent(_unappliedTick, peer) &&
+        _ticks - _discardCheckTick > (RecallElectionTimeouts + 1) * _options.ElectionTicks;
+
     private bool IsRecent(SortedDictionary<ReplicaId, long> ticksByReplica, ReplicaId id) =>
         ticksByReplica.TryGetValue(id, out long tick) && _ticks - tick < _options.ElectionTicks;
 
     private void HandleDiscardCheckReply(RecallReply reply)
     {
-        bool isCaughtUp = IsAsUpToDate(reply.Last, _requiredLast) && reply.Applied >= _requiredApplied;
-        if (isCaughtUp) { _caughtUpTick[reply.From] = _ticks; }
-        else { _caughtUpTick.Remove(reply.From); } // The peer may have lost entries since its last reply.
+        // The peer may have lost entries since its last reply.
+        _unappliedTick.Remove(reply.From);
+        _caughtUpTick.Remove(reply.From);
+        if (!IsAsUpToDate(reply.Last, _requiredLast)) { return; }
+        if (reply.Applied >= _requiredApplied) { _caughtUpTick[reply.From] = _ticks; }
+        else if (reply.Applied > LogIndex.Zero) { _unappliedTick[reply.From] = _ticks; }
     }
 
     private void TickDiscardCheck()

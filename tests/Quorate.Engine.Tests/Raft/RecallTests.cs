@@ -299,6 +299,29 @@ public sealed class RecallTests
         void Answer(int from, LogPosition last) => replica.Core.Step(new RecallReply(From(from, 3), 77, last, new(0), Three));
     }
 
+    [Theory]
+    [InlineData(true, 1, 2, true)]
+    [InlineData(false, 1, 2, false)] // The peer only lags.
+    [InlineData(true, 0, 2, false)] // The peer is being rebuilt.
+    [InlineData(true, 1, 1, false)] // No voter could supply a snapshot.
+    public void A_corrupt_peer_that_has_stopped_applying_does_not_block_a_rebuild(
+        bool peerAsks, ulong peerApplied, ulong thirdApplied, bool expected)
+    {
+        var options = new RaftOptions();
+        var replica = new TestReplica(new(1), State([3, 3], 3, 0, commit: 2, Three), options, 1);
+        replica.Core.BeginDiscardCheck(77);
+        for (int tick = 0; tick <= 6 * options.ElectionTicks; tick++)
+        {
+            Assert.False(replica.Core.CanBeDiscarded);
+            replica.Core.Tick();
+            if (peerAsks) { replica.Core.Step(new Recall(From(2, 3), 78)); }
+            replica.Core.Step(new RecallReply(From(2, 3), 77, At(2, 3), new(peerApplied), Three));
+            replica.Core.Step(new RecallReply(From(3, 3), 77, At(2, 3), new(thirdApplied), Three));
+        }
+
+        Assert.Equal(expected, replica.Core.CanBeDiscarded);
+    }
+
     // Replica 1 of three, with two entries of term 3 on its disk, in its second life.
     private static TestReplica Started(RaftOptions options)
     {
