@@ -13,6 +13,7 @@ namespace Quorate.Doors.Transactions;
 internal sealed class TransactionWindow(DoorScheduler scheduler)
 {
     private const int LatenciesPerPeriod = 3;
+    private const int PeriodsPerTimeout = 4;
 
     private static readonly TimeSpan MinPeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxPeriod = TimeSpan.FromSeconds(3);
@@ -114,6 +115,7 @@ internal sealed class TransactionWindow(DoorScheduler scheduler)
     {
         TimeSpan elapsed = scheduler.GetElapsedTime(line.PeriodStart, now);
         if (elapsed < line.Period) { return; }
+        if (!IsOverloaded(line, now)) { line.ClientTimeout = null; }
         (line.PreviousBytes, line.CompletedBytes) = (elapsed < 2 * line.Period ? line.CompletedBytes : 0, 0);
         line.PeriodStart = now;
     }
@@ -137,7 +139,7 @@ internal sealed class TransactionWindow(DoorScheduler scheduler)
                 {
                     if (stop.IsCancellationRequested && waiting.Value.Waited >= line.Period)
                     {
-                        line.LastOverload = scheduler.GetTimestamp();
+                        (line.LastOverload, line.ClientTimeout) = (scheduler.GetTimestamp(), waiting.Value.Waited);
                     }
 
                     line.Remove(waiting);
@@ -184,6 +186,9 @@ internal sealed class TransactionWindow(DoorScheduler scheduler)
         // When a client last left after a long wait, or a transaction was last refused because of that.
         public long? LastOverload { get; set; }
 
+        // How long that client had waited; null outside an overload.
+        public TimeSpan? ClientTimeout { get; set; }
+
         public int Running { get; private set; }
 
         public long RunningBytes { get; private set; }
@@ -191,9 +196,13 @@ internal sealed class TransactionWindow(DoorScheduler scheduler)
         public TimeSpan? MinLatency { get; set; }
 
         // On a slow disk or network, even the fastest transaction takes a second, and the window must still grow. Any
-        // other latency includes the wait in the log's queue, so it would lengthen that queue further.
-        public TimeSpan Period => TimeSpan.FromTicks(
-            Math.Clamp(LatenciesPerPeriod * (MinLatency?.Ticks ?? 0), MinPeriod.Ticks, MaxPeriod.Ticks));
+        // other latency includes the wait in the log's queue, so it would lengthen that queue further. So may the
+        // shortest, if the line began under load. A full window takes over a period, which must fit the timeout.
+        public TimeSpan Period => TimeSpan.FromTicks(Math.Clamp(
+            Math.Min(
+                LatenciesPerPeriod * (MinLatency?.Ticks ?? 0),
+                (ClientTimeout ?? TimeSpan.MaxValue).Ticks / PeriodsPerTimeout),
+            MinPeriod.Ticks, MaxPeriod.Ticks));
 
         public long PeriodStart { get; set; } = now;
 

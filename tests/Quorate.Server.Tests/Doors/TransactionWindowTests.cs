@@ -127,6 +127,27 @@ public sealed class TransactionWindowTests : IDisposable
         Assert.DoesNotContain(later[refused..], static place => place.IsCompleted);
     }
 
+    [Theory]
+    [InlineData(false, 3)]
+    [InlineData(true, 2)]
+    public async Task The_window_shrinks_to_fit_the_timeout_of_a_client_that_has_left(bool leaves, int admitted)
+    {
+        // The first latency makes the period 3 s.
+        SynchronizationContext.SetSynchronizationContext(null);
+        using var gone = new CancellationTokenSource();
+        Task<Place?>[] entered = [EnterAsync(), EnterAsync(), EnterAsync()];
+        Task<Place?> impatient = _window.EnterAsync([Part(1), Part(2)], gone.Token).AsTask();
+        _time.Advance(TimeSpan.FromSeconds(2));
+        (await entered[0])!.Dispose();
+        _time.Advance(TimeSpan.FromSeconds(2));
+        List<Task<Place?>> waiting = [impatient, .. Enumerable.Range(0, 9).Select(_ => EnterAsync())];
+        if (leaves) { await gone.CancelAsync(); }
+
+        Array.ForEach(await Task.WhenAll(entered[1..]), static place => place!.Dispose());
+        await gone.CancelAsync();
+        Assert.Equal(admitted, (await EndAsync([.. waiting])).Count(static place => place is not null));
+    }
+
     private static PlannedPart Part(ulong shard) => new(new ShardId(shard), new byte[Bytes / 2]);
 
     private Task<Place?> EnterAsync(ulong participant = 2) =>
