@@ -108,8 +108,12 @@ public sealed partial class SimNode
         }
     }
 
-    /// <summary>True if its replica has a state that was changed silently.</summary>
-    internal bool IsChanged(ShardId shard) => _cluster.Changes.HaveHappened && Look(shard, view => _cluster.Changes.IsIn(shard, view));
+    /// <summary>True if its replica has a readable state that was changed silently.</summary>
+    internal bool IsChanged(ShardId shard)
+    {
+        try { return _cluster.Changes.HaveHappened && Look(shard, view => _cluster.Changes.IsIn(shard, view)); }
+        catch (CorruptFileException) when (IsDamaged) { return false; }
+    }
 
     /// <summary>True if it has a state of the shard to show.</summary>
     internal bool HasView(ShardId shard) => Look(shard, static _ => true);

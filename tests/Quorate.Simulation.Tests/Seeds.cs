@@ -123,6 +123,9 @@ internal static class Seeds
         ("quorum-loss", 2200008486), // A shard got no voter, because the last one was being drained.
         ("groups", 2200010489), // The healed network kept reordering the tiny chunks of a snapshot.
         ("splits", 2200010761), // Slow flushes of tiny memtables outlasted a write's short timeout.
+        ("salvage", 2200012450), // A removed replica's fragment counted as surviving.
+        ("silent", 2200012694), // Two corrupt replicas waited for each other.
+        ("silent", 2200012772), // A check read a table that the run had corrupted.
         ("upgrades", 2200001800), // A leaving replica and another member both delivered a message below level 26.
         ("upgrades", 2200004494), // A new replica repeated messages that another member had sent, below level 26.
         ("upgrades", 2200001884), // A draft was larger than the tiny queue of this seed, and was never admitted.

@@ -79,8 +79,8 @@ internal sealed class ChunkInvariant(SimCluster cluster, ShardId indexShard) : I
         bool hasUnlisted = cluster.Nodes.Except(survivors).Where(static node => !node.IsLost).Any(node =>
             node.Disk.Files().Any(path => IdIn(path) is { } id && Find(id) is null &&
                 survivors.All(other => other.Disk.ReadSynced(path) is null)));
-        return !hasUnlisted &&
-            _chunks.Values.All(chunk => chunk.IsDropped || chunk.CountOn(survivors) >= chunk.Needed);
+        return !hasUnlisted && _chunks.Values.All(chunk => chunk.IsDropped || chunk.Needed <= chunk.CountOn(
+            survivors.Where(node => !_removedBeforeLoss.Contains((node.Index, chunk.Volume)))));
     }
 
     private static ChunkId? IdIn(string path) => ChunkFile.ParseName(path[(path.LastIndexOf('/') + 1)..]);

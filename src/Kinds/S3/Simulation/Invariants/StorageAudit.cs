@@ -84,14 +84,20 @@ internal sealed class StorageAudit(SimCluster cluster, ShardId index, ChunkInvar
         {
             // After a quorum loss, only what the survivors have can regain its redundancy.
             if (cluster.Recovery is { HasLostWrites: true } && chunk.CountOn(Running) < chunk.Needed) { continue; }
-            int count = chunk.CountOn(voters);
-            if (count < voters.Length) { yield return $"{chunk} has {count} of {voters.Length} files"; }
+            HolderSet? holders = LedgerQueries.Find(ledger, chunk.Id)?.Set;
+            if (chunk.CountOn(voters) < voters.Length)
+            {
+                IEnumerable<NodeId> having =
+                    Running.Where(node => chunk.FragmentOn(node) is not null).Select(static node => node.Id);
+                yield return $"{chunk} has {chunk.CountOn(voters)} of {voters.Length} files, on "
+                    + $"{string.Join(", ", having)}; its ledger lists {string.Join(", ", holders?.Holders ?? [])}";
+            }
+
             if (chunk.CountOn(standbys) < Math.Min(standbys.Length, voters.Length))
             {
                 yield return $"{chunk} has {chunk.CountOn(standbys)} files on {standbys.Length} standby members";
             }
 
-            HolderSet? holders = LedgerQueries.Find(ledger, chunk.Id)?.Set;
             foreach (SimNode node in voters)
             {
                 ReplicaId replica = node.Core!.StatusOf(status.Shard)!.Replica;
