@@ -155,4 +155,7 @@ public static partial class FeatureLevel
 
     /// <summary>A shard with only learners left gets a voter on a drained member, if no other member votes.</summary>
     public const int DrainedLastVoters = SixthRelease;
+
+    /// <summary>The cursor of a Redis shard's messages keeps its place in two epochs.</summary>
+    public const int OutboxEpochs = SixthRelease;
 }

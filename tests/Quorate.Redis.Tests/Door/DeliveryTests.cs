@@ -158,6 +158,22 @@ public sealed class DeliveryTests
     }
 
     [Fact]
+    public async Task A_late_delivery_from_before_a_recovery_repeats_no_message()
+    {
+        var subscriber = new RespClient(_door);
+        await subscriber.Do("SUBSCRIBE c");
+        foreach (byte epoch in (byte[])[0, 1, 0, 1])
+        {
+            // The command delivers the first message of shard 3 in this epoch.
+            byte[] command = [0x2E, 1, 3, epoch, 0, 5, 0, 1, (byte)'c', 1, (byte)('x' + epoch)];
+            Assert.Equal([1], (await _node.ProposeAsync(new(2), command)).Reply.ToArray());
+        }
+
+        string replies = await subscriber.Do("PING");
+        Assert.Equal((1, 1), (replies.Count('x'), replies.Count('y')));
+    }
+
+    [Fact]
     public void A_burst_of_messages_reaches_a_subscriber_with_one_write()
     {
         var pipe = new Pipe();

@@ -26,6 +26,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
     private readonly Lock _gate = new();
     private HashSet<NodeId> _reachable = []; // The members that answered the last request for messages.
     private volatile Dictionary<ShardId, NodeId> _sources = []; // It is replaced, and never changed.
+    private ImmutableDictionary<NodeId, long> _formerSources = []; // Until each confirms that, or its lease expires.
     private Task? _subscribing;
     private int _monitored; // How many members answered the last request for commands.
     private Task _monitoring = Task.CompletedTask;
@@ -159,7 +160,11 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
             {
                 (var shard, bool isSharded) = (new ShardId(reader.VarUInt()), reader.Bool());
                 (byte[] channel, byte[] text) = (reader.Bytes().ToArray(), reader.Bytes().ToArray());
-                if (keyspace.IsRemote(shard)) { keyspace.Delivery.Received(shard, channel, text, isSharded); }
+                if (!keyspace.IsRemote(shard)) { continue; }
+
+                // A message does not name its sender, so one of a former source cannot be told from its copy.
+                if (_formerSources.Any(MayStillSend)) { keyspace.Delivery.DisconnectSubscribers(); }
+                else { keyspace.Delivery.Received(shard, channel, text, isSharded); }
             }
             else if (kind == Item.Invalidation)
             {
@@ -233,7 +238,10 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
         for (int round = 0; round < 3 && away.Length > 0; round++)
         {
             HashSet<NodeId> reachable = _reachable;
+            Dictionary<ShardId, NodeId> old = _sources;
             _sources = away.ToDictionary(static shard => shard, SourceOf);
+            _formerSources = _formerSources.SetItems(old.Except(_sources)
+                .Select(source => KeyValuePair.Create(source.Value, _seconds + LeaseSeconds + 1)));
             ILookup<NodeId, ShardId> shards = away.ToLookup(shard => _sources[shard]);
 
             // A new source may lag, and repeat messages long before the last member has answered or timed out.
@@ -247,10 +255,14 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
                 return new(keyspace, QueryCode.Subscribe, request.WrittenMemory);
             }).ConfigureAwait(false);
             _reachable = [.. answers.Select(static answer => answer.Member)];
+            _formerSources = _formerSources.RemoveRange(_reachable);
             if (hasChanged) { keyspace.Delivery.DisconnectSubscribers(); } // The old source has sent until now.
             if (_reachable.SetEquals(reachable)) { return; }
         }
     }
+
+    private bool MayStillSend(KeyValuePair<NodeId, long> former) =>
+        _seconds <= former.Value && keyspace.Members.IsConnectedTo(former.Key);
 
     // A source is kept for as long as possible, since a change may lose or repeat messages.
     private NodeId SourceOf(ShardId shard) => keyspace.Node.NodesHosting(shard).Where(_reachable.Contains)

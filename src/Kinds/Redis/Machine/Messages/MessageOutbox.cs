@@ -149,8 +149,7 @@ internal sealed class MessageOutbox(IChangeListener? door) : IChangeListener
         var from = new ByteReader(body);
         (var shard, ulong epoch, ulong number) = (new ShardId(from.VarUInt()), from.VarUInt(), from.VarUInt());
         if (from.Failed) { return false; }
-        (ulong Epoch, ulong Number) cursor = OutboxFormat.ReadCursor(store, shard);
-        ulong delivered = cursor.Epoch == epoch ? cursor.Number : 0;
+        ulong delivered = OutboxFormat.ReadDelivered(store, shard, epoch);
         while (from.Remaining > 0 && !from.Failed && number < ulong.MaxValue)
         {
             var message = new ByteReader(from.Bytes());
@@ -162,7 +161,7 @@ internal sealed class MessageOutbox(IChangeListener? door) : IChangeListener
             }
         }
 
-        if (number > delivered) { OutboxFormat.WriteCursor(store, shard, epoch, number); }
+        if (number > delivered) { OutboxFormat.WriteCursor(store, shard, epoch, number, Level); }
         return true;
     }
 

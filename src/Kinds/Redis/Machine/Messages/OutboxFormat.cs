@@ -56,11 +56,35 @@ public static class OutboxFormat
         return (from.VarUInt(), from.VarUInt());
     }
 
-    internal static void WriteCursor(IStoreWriter first, ShardId shard, ulong epoch, ulong number)
+    /// <summary>Reads the last delivered message of one epoch; 0 if the cursor has none.</summary>
+    internal static ulong ReadDelivered(IStoreReader first, ShardId shard, ulong epoch)
     {
-        var value = new ByteWriter(20);
+        first.TryGet(Row('y', shard.Value), out ReadOnlySpan<byte> value);
+        for (var from = new ByteReader(value); from.Remaining > 0 && !from.Failed;)
+        {
+            (ulong Epoch, ulong Number) cursor = (from.VarUInt(), from.VarUInt());
+            if (cursor.Epoch == epoch) { return cursor.Number; }
+        }
+
+        return 0;
+    }
+
+    // Around a recovery, late commands of the old epoch alternate with those of the new one, so a cursor keeps both.
+    internal static void WriteCursor(IStoreWriter first, ShardId shard, ulong epoch, ulong number, int level)
+    {
+        var value = new ByteWriter(40);
         value.VarUInt(epoch);
         value.VarUInt(number);
+        first.TryGet(Row('y', shard.Value), out ReadOnlySpan<byte> old);
+        for (var from = new ByteReader(old); level >= FeatureLevel.OutboxEpochs && from.Remaining > 0 && !from.Failed;)
+        {
+            (ulong Epoch, ulong Number) other = (from.VarUInt(), from.VarUInt());
+            if (other.Epoch == epoch) { continue; }
+            value.VarUInt(other.Epoch);
+            value.VarUInt(other.Number);
+            break;
+        }
+
         first.Put(Row('y', shard.Value), value.Written);
     }
 
