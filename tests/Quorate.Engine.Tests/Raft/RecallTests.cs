@@ -309,6 +309,7 @@ public sealed class RecallTests
     {
         var options = new RaftOptions();
         var replica = new TestReplica(new(1), State([3, 3], 3, 0, commit: 2, Three), options, 1);
+        replica.Settle();
         replica.Core.BeginDiscardCheck(77);
         for (int tick = 0; tick <= 6 * options.ElectionTicks; tick++)
         {
