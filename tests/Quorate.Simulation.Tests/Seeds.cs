@@ -128,6 +128,7 @@ internal static class Seeds
         ("silent", 2200012772), // A check read a table that the run had corrupted.
         ("upgrades", 2200014250), // A former source of messages kept sending.
         ("upgrades", 2200014280), // A late delivery of the old epoch reset a cursor.
+        ("swarm", 2200016064), // A member's removal ended after the final restart.
         ("upgrades", 2200001800), // A leaving replica and another member both delivered a message below level 26.
         ("upgrades", 2200004494), // A new replica repeated messages that another member had sent, below level 26.
         ("upgrades", 2200001884), // A draft was larger than the tiny queue of this seed, and was never admitted.

@@ -24,6 +24,7 @@ internal static class LivenessPhase
         Conversions.Finish(cluster, within);
         cluster.RunUntil(c => c.ReplicasAgree(), within);
         Dictionary<(ShardId, int), ulong> before = Hashes(cluster);
+        int? members = CountMembers(cluster);
         foreach (SimNode node in cluster.Nodes) { node.Crash(SimCrash.LoseUnsynced); }
         foreach (SimNode node in cluster.Nodes) { node.Start(); }
         cluster.RunUntil(c => c.ReplicasAgree(), within);
@@ -32,12 +33,18 @@ internal static class LivenessPhase
             // A replica that was placed since then changes the map, and the holders in a volume's state.
             if ((shard == ShardId.Cluster || cluster.IsVolume(shard)) && cluster.Options.PlacesCopies) { continue; }
 
+            // The removal of a member may end after the restart, which changes the map.
+            if (shard == ShardId.Cluster && CountMembers(cluster) < members) { continue; }
+
             // A site begins a new epoch whenever it starts.
             if (cluster.IsSite(shard)) { continue; }
             bool isSame = !before.TryGetValue((shard, node), out ulong known) || known == hash;
             cluster.Demand(isSame, SimCheck.States, $"{shard}: member {node + 1} has another state after its log was replayed");
         }
     }
+
+    private static int? CountMembers(SimCluster cluster) =>
+        cluster.LeaderOf(cluster.Keeper)?.Core?.StatusOf(cluster.Keeper)?.Members.Length;
 
     private static void AskEverywhere(SimCluster cluster, TimeSpan within)
     {
