@@ -84,6 +84,9 @@ internal sealed class PlacementReconciler(NodeCore node)
             // A replica that was elected after the read began needs a new read, because the confirmed map may be older
             // than its term.
             if (node.Find(replica.Shard) != replica || replica.Role != Role.Leader || replica.Term != term) { continue; }
+
+            // The cluster group may already have a newer map. It needs the frozen one only to gain its own members.
+            if (IsFrozen(mapReplica!) && replica.Shard != ShardId.Cluster) { continue; }
             if (NextChange(replica) is { } change) { ApplyChange(replica, change); }
             else if (MayReport(replica)) { BeginReport(replica); }
         }
@@ -92,9 +95,12 @@ internal sealed class PlacementReconciler(NodeCore node)
     // Once the first shard has frozen its records, only the cluster group can change the map. A member that is removed
     // before that group sends it the records still reads its map from the first shard, and may even lead that shard.
     private bool ReceivesMapUpdates(Replica mapReplica) =>
-        mapReplica.Shard == ShardId.First && mapReplica.ClusterRecords.State != ClusterRecordsState.Kept
+        IsFrozen(mapReplica)
             ? node.Find(ShardId.Cluster) is { Peers.HasLeaderContact: true }
             : mapReplica.Peers.HasLeaderContact;
+
+    private static bool IsFrozen(Replica mapReplica) =>
+        mapReplica.Shard == ShardId.First && mapReplica.ClusterRecords.State != ClusterRecordsState.Kept;
 
     private void LeaveAllGroups()
     {
