@@ -250,7 +250,7 @@ public sealed partial class SimCluster : IDisposable
     }
 
     /// <summary>When scanners stop holding files. A snapshot of very many files may fail until then.</summary>
-    internal long ScannersEndAt { get; private set; } = long.MaxValue;
+    internal long ScannersEndAt { get; set; } = long.MaxValue;
 
     /// <summary>True if a fault may set most wall clocks wrong, so that the agreed time can go back.</summary>
     internal bool MostClocksMayJump { get; set; }

@@ -129,6 +129,9 @@ internal static class Seeds
         ("upgrades", 2200014250), // A former source of messages kept sending.
         ("upgrades", 2200014280), // A late delivery of the old epoch reset a cursor.
         ("swarm", 2200016064), // A member's removal ended after the final restart.
+        ("keyspaces", 2200024197), // A leader trusted the frozen copy of the map.
+        ("queues", 2200018063), // Reordering and a scanner prevented a snapshot.
+        ("queues", 2200018175), // Commit records remained at the final restart.
         ("upgrades", 2200001800), // A leaving replica and another member both delivered a message below level 26.
         ("upgrades", 2200004494), // A new replica repeated messages that another member had sent, below level 26.
         ("upgrades", 2200001884), // A draft was larger than the tiny queue of this seed, and was never admitted.

@@ -75,6 +75,10 @@ public static class SimRun
         if (!plan.Options.Layout.IsEmpty) { cluster.CreateLayout(plan.SetUpWithin); }
         if (plan.Options.Joining > 0) { cluster.Grow(plan.SetUpWithin); }
         if (plan.Options.HasStandby) { cluster.AddStandby(plan.SetUpWithin); }
+
+        // The last requests may wait for a snapshot, which reordering and virus scanners can prevent.
+        cluster.ScannersEndAt = cluster.Network.OrderedFrom =
+            cluster.Now + (long)plan.Span.TotalMicroseconds + ReorderingMicros;
         cluster.Run(plan.Span, plan.Workloads, [.. plan.Faults, Comparison(plan.Span)]);
         acknowledged = plan.Workloads.Sum(workload => workload.History.Operations.Count(asked => asked.Outcome == HistoryOutcome.Ok));
         if (cluster.Recovery is null) { verdict?.StopMembers(plan.HealWithin); }

@@ -65,6 +65,7 @@ internal sealed record ReceiptWorkload(string Queues, string Effects) : AmqpWork
         }
         while (((ISimState)cluster).Read(Queues, slot: 0, RowAudit.HasMemos));
         base.Settle(cluster);
+        cluster.Transactions?.Drain(SettleTime); // The last steps have left commit records.
     }
 
     public override void Finish(SimCluster cluster) => CheckJobs(cluster, cluster, "in the end", long.MaxValue);
