@@ -132,6 +132,8 @@ internal static class Seeds
         ("keyspaces", 2200024197), // A leader trusted the frozen copy of the map.
         ("queues", 2200018063), // Reordering and a scanner prevented a snapshot.
         ("queues", 2200018175), // Commit records remained at the final restart.
+        ("moves", 2200025573), // Every voter had a successor on its own member.
+        ("moves", 2200025585), // The same, with two other members.
         ("upgrades", 2200001800), // A leaving replica and another member both delivered a message below level 26.
         ("upgrades", 2200004494), // A new replica repeated messages that another member had sent, below level 26.
         ("upgrades", 2200001884), // A draft was larger than the tiny queue of this seed, and was never admitted.

@@ -70,6 +70,22 @@ internal sealed record GroupChange(ImmutableArray<(MembershipStep Step, ReplicaI
         return removed.Length == 0 || !isStable ? null : new([.. removed.Select(static id => (MembershipStep.Remove, id))], []);
     }
 
+    /// <summary>
+    /// Demotes one follower if every desired voter waits for its node to delete a current voter. Otherwise null.
+    /// </summary>
+    public static GroupChange? MakeRoom(Membership current, ImmutableArray<Placement> desired, ReplicaId leader)
+    {
+        ReplicaId[] inTheWay =
+        [
+            .. desired.Where(static voter => voter.Role == ReplicaRole.Voter).Select(voter => desired.FirstOrDefault(
+                old => old.Node == voter.Node && old.Role == ReplicaRole.None && current.IsVoter(old.Replica)).Replica),
+        ];
+        ReplicaId follower = inTheWay.FirstOrDefault(id => id != leader);
+        return current.IsJoint || follower.IsNone || inTheWay.Any(static id => id.IsNone)
+            ? null
+            : new([(MembershipStep.AddLearner, follower)], []);
+    }
+
     /// <summary>True if the group's members match the map.</summary>
     public static bool MatchesDesired(ImmutableArray<Placement> current, ImmutableArray<Placement> desired) =>
         current.Select(static placement => (placement.Replica, placement.Role))

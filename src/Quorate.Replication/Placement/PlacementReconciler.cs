@@ -195,12 +195,12 @@ internal sealed class PlacementReconciler(NodeCore node)
     private GroupChange? NextChange(Replica replica) =>
         node.Map.DesiredReplicasOf(replica.Shard) is { IsDefault: false } desired
             && !replica.Splits.BlocksMembershipChanges
-        && GroupChange.Next(
+        && (GroupChange.Next(
             replica.Membership, desired, replica.Peers.IsCaughtUp, id => IsLost(id, replica.NodeOf(id), desired),
             replica.Members.IsLastChangeStable,
             replica.Volume is { } volume
                 ? id => volume.CanRemoveLearner(id, node.VolumeHost.IsAlive)
-                : null) is { } change
+                : null) ?? GroupChange.MakeRoom(replica.Membership, desired, replica.Id)) is { } change
         && replica.Peers.ReachesQuorumAfter(change.Steps) ? change : null;
 
     private bool IsLost(ReplicaId replica, NodeId host, ImmutableArray<Placement> desired) =>

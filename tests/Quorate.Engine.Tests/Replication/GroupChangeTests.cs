@@ -80,6 +80,18 @@ public sealed class GroupChangeTests
         Assert.Null(GroupChange.Next(now, [At(1, ReplicaRole.None), At(2, ReplicaRole.None), At(3, ReplicaRole.Voter)], static _ => false, static _ => true, isStable: true));
     }
 
+    [Fact]
+    public void One_follower_makes_room_if_all_voters_have_a_successor_on_their_node()
+    {
+        var now = Membership.Of(new ReplicaId(1), new ReplicaId(2)) with { Learners = [new(3), new(4)] };
+        Placement[] old = [At(1, ReplicaRole.None), At(2, ReplicaRole.None)];
+        ImmutableArray<Placement> wanted =
+            [.. old, new(new(3), old[0].Node, ReplicaRole.Voter), new(new(4), old[1].Node, ReplicaRole.Voter)];
+        Assert.Equal([(MembershipStep.AddLearner, new(2))], GroupChange.MakeRoom(now, wanted, leader: new(1))!.Steps);
+        Assert.Null(GroupChange.MakeRoom(now, wanted.Add(At(5, ReplicaRole.Voter)), leader: new(1)));
+        Assert.Null(GroupChange.MakeRoom(now with { Voters = [new(1)] }, wanted, leader: new(1)));
+    }
+
     // Goal: who has lost its vote is removed only once the others know that on their disks.
     [Fact]
     public void A_learner_stays_until_its_demotion_is_known()
