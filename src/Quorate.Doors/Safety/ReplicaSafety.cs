@@ -116,7 +116,8 @@ internal static class ReplicaSafety
         NodeId[] target =
             [.. group.Shard.Desired.Where(static one => one.Role == ReplicaRole.Voter).Select(static one => one.Node)];
         if (target.Length == 0 || target.Length >= group.Voters.Length) { return; }
-        draft.Limit(FaultTolerance.OfQuorum(target.Length, target.Length), target.Where(one => Works(facts, one)));
+        NodeId[] working = [.. target.Where(one => Works(facts, one))];
+        draft.Limit(FaultTolerance.OfQuorum(target.Length, working.Length), working);
     }
 
     // Once the removal of a voter has begun, an election needs a quorum of the voters that stay too.
