@@ -287,7 +287,9 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
         // The keyspace default has one shard for ever, and cannot be deleted.
         if (coordinator.Shard == ShardId.First || node.Level < FeatureLevel.StableTransactionIds) { return true; }
         if (node.Keyspaces.Find(coordinator.Shard) is not { } keyspace) { return false; }
-        if (hasLeftSlotZero) { id = id with { Id = ~id.Id }; } // A second claim ties the request to its new place.
+
+        // A second claim ties the request to its new place. A member that lags may still plan it for slot 0.
+        if (hasLeftSlotZero && coordinator.Slot != 0) { id = id with { Id = ~id.Id }; }
         claim = new ShardCommand(registry, new TransactionCommand.Claim(id, new(keyspace.Shard, coordinator.Slot)));
         return true;
     }
