@@ -66,7 +66,9 @@ public sealed class OperatorCommandTests : IAsyncDisposable
         await Eventually.HoldsAsync(() => RunAsync("keyspace create amqp --kind AMQP --quota-bytes 1"));
         Assert.StartsWith(
             "amqp is ", await RunAsync("kv get a --keyspace amqp", ExitCode.Precondition), StringComparison.Ordinal);
-        await RunAsync("member move-leader a --keyspace amqp");
+
+        // A new keyspace has no leader until its first election ends.
+        await Eventually.HoldsAsync(() => RunAsync("member move-leader a --keyspace amqp"));
         await RunAsync("member move-leader a --keyspace other", ExitCode.Precondition);
         await Eventually.HoldsAsync(async () => Assert.StartsWith(
             "The keyspace has reached its quota",
