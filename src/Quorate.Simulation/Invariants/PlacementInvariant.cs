@@ -16,6 +16,7 @@ internal sealed class PlacementInvariant
     private readonly Dictionary<ShardId, int> _fewest = []; // Voters that were ever wanted.
     private readonly HashSet<NodeId> _left = [];
     private readonly HashSet<(ShardId, string Replica)> _inTheWay = []; // Of their successors on the same node.
+    private readonly HashSet<(ShardId, string Voters)> _forced = [];
     private NodeId[] _members = []; // Of the cluster.
     private LogIndex _placedAt;
 
@@ -57,6 +58,7 @@ internal sealed class PlacementInvariant
             case "replica-left" when IsRebuilt(_cluster.Nodes[node], change):
                 _created.Remove((change.Shard, Field(change, "replica")));
                 break;
+            case "shard-forced": _forced.Add((change.Shard, Field(change, "voters"))); break;
             case "snapshot-installed": _groups.Remove((node, change.Shard)); break; // It has passed over what was changed meanwhile.
             case "membership-changed" when _cluster.Nodes[node].Core is { } core && core.Keyspaces.Find(change.Shard) is not null: Changed(node, change); break;
             default: break;
@@ -94,6 +96,9 @@ internal sealed class PlacementInvariant
             string[] gone = [.. before.Voters.Except(voters)];
             _cluster.Demand(gone.All(others.Contains), SimCheck.Protocol, $"{change.Shard}: {string.Join(' ', gone.Except(others))} had a vote and is removed: {change.Detail}");
             bool isWeaker = voters.Length < before.Voters.Length && voters.Length < _fewest.GetValueOrDefault(change.Shard) && !gone.Any(replica => _left.Contains(PlaceOf(change.Shard, replica)) || _inTheWay.Contains((change.Shard, replica)));
+
+            // A recovery whose surveys straddle its first forced change repeats it, although the group may have grown.
+            isWeaker &= !_forced.Contains((change.Shard, Field(change, "voters")));
             _cluster.Demand(!isWeaker, SimCheck.Protocol, $"{change.Shard}: {before.Voters.Length} voters become {voters.Length}, and never were so few wanted: {change.Detail}");
         }
 
