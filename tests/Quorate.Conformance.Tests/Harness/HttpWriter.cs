@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.Sockets;
 using Xunit;
 
 namespace Quorate.Conformance.Tests;
@@ -80,7 +81,7 @@ internal sealed class HttpWriter : IPortWriter
         return request;
     }
 
-    // Null if the member is down.
+    // Null if the member is down. HttpClient does not wrap the error if it goes down just after the connect.
     private static async Task<HttpStatusCode?> SendAsync(HttpRequestMessage request)
     {
         try
@@ -88,7 +89,7 @@ internal sealed class HttpWriter : IPortWriter
             using HttpResponseMessage response = await Http.SendAsync(request);
             return response.StatusCode;
         }
-        catch (HttpRequestException)
+        catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             return null;
         }

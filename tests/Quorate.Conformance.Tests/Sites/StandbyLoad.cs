@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Xunit;
 using Xunit.Sdk;
@@ -104,7 +105,8 @@ internal sealed class StandbyLoad : IDisposable
                 long value = await CommitAsync(_http, url, key, amount: 1, stop);
                 commits.Enqueue(new(value, Stopwatch.GetTimestamp(), Stopwatch.GetElapsedTime(start)));
             }
-            catch (Exception e) when (e is HttpRequestException or TrueException or OperationCanceledException)
+            catch (Exception e) when (e is HttpRequestException or SocketException or TrueException
+                or OperationCanceledException)
             {
                 if (stop.IsCancellationRequested) { return; }
                 Interlocked.Increment(ref _failures);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using System.Text;
 using Google.Protobuf;
 using Quorate.Client.Calls;
@@ -96,7 +97,7 @@ internal sealed partial class FaultCluster
             return page.Split('\n').Where(line => line.StartsWith(name, StringComparison.Ordinal))
                 .Sum(static line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+        catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException)
         {
             return null;
         }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -185,7 +186,7 @@ internal sealed class Marks(FaultCluster cluster)
             Assert.True(response.StatusCode != HttpStatusCode.BadRequest, body);
             LastFailure = $"n{node}: {(int)response.StatusCode} {body}";
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+        catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException)
         {
             LastFailure = $"n{node}: {e.Message}";
         }
