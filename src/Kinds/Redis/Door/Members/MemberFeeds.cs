@@ -241,6 +241,7 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
             Dictionary<ShardId, NodeId> old = _sources;
             _sources = away.ToDictionary(static shard => shard, SourceOf);
             _formerSources = _formerSources.SetItems(old.Except(_sources)
+                .Where(static source => source.Value != NodeId.None)
                 .Select(source => KeyValuePair.Create(source.Value, _seconds + LeaseSeconds + 1)));
             ILookup<NodeId, ShardId> shards = away.ToLookup(shard => _sources[shard]);
 
