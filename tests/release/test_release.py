@@ -136,7 +136,9 @@ class ReleaseTest(unittest.TestCase):
         self.release(1, "status", "seeds/etcd")
 
     def test_the_reliability_page_gets_only_the_figures_of_the_build(self):
-        self.release(1, "seeds/day", "seeds/etcd", "seeds/hundred", act="fail day")
+        self.release(0, "seeds/hundred")  # Scenarios of one call take their seeds in any order.
+        self.release(1, "seeds/day", act="fail day")
+        self.release(0, "seeds/etcd")
         self.commit("src/code")
         self.release(0, "explain", "seeds/day", "A cause.")
         self.release(0, "keep-seeds", "A reason.", "seeds/hundred")
