@@ -137,6 +137,7 @@ internal static class Seeds
         ("scale", 2200027770), // The verdict counted a dead member of a shrinking shard.
         ("standby", 2200033984), // A recovery repeated its forced change.
         ("transactions", 2200030991), // A lagging plan claimed the old place of an outcome.
+        ("swarm", 2200032303), // Faults starved a short run.
         ("upgrades", 2200001800), // A leaving replica and another member both delivered a message below level 26.
         ("upgrades", 2200004494), // A new replica repeated messages that another member had sent, below level 26.
         ("upgrades", 2200001884), // A draft was larger than the tiny queue of this seed, and was never admitted.
