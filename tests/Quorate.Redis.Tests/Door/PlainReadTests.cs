@@ -33,7 +33,9 @@ public sealed class PlainReadTests
         foreach (FakeNode shard in Shards) { shard.Levels = new ConcurrentQueue<ReadLevel>(); }
         Assert.Equal(replies, await _client.DoTogether(lines.Split('|')));
         Assert.Equal([ReadLevel.Local, ReadLevel.Linearizable], _node[3].Levels!);
-        Assert.All(Shards, static shard => Assert.Equal(0, shard.OpenViews));
+
+        // The keyspace's background work opens views too, but a view that the read has leaked would stay open.
+        await Eventually.TrueAsync(() => Shards.All(static shard => shard.OpenViews == 0), "all views to be closed");
     }
 
     [Theory]
