@@ -28,7 +28,7 @@ internal sealed class FailoverHandler(Member[] members, TimeProvider time) : Htt
                 if (response.StatusCode >= HttpStatusCode.InternalServerError) { member.Doubt(); }
                 return response;
             }
-            catch (HttpRequestException)
+            catch (Exception e) when (Member.IsConnectionFailure(e))
             {
                 member.Doubt();
                 if (!repetition.IsSafe || attempts == members.Length) { throw; }

@@ -45,6 +45,9 @@ internal sealed class Member : IDisposable
 
     public Uri Url { get; }
 
+    /// <summary>HttpClient does not wrap the error of a socket that is reset right after it has connected.</summary>
+    public static bool IsConnectionFailure(Exception error) => error is HttpRequestException or SocketException;
+
     public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken stop) =>
         _requests.SendAsync(request, stop);
 
@@ -89,7 +92,7 @@ internal sealed class Member : IDisposable
             using HttpResponseMessage response = await _checks.SendAsync(request, timeout.Token).ConfigureAwait(false);
             health = response.StatusCode < HttpStatusCode.InternalServerError ? Health.Ready : Health.Unready;
         }
-        catch (HttpRequestException)
+        catch (Exception e) when (IsConnectionFailure(e))
         {
             health = Health.Unreachable;
         }
