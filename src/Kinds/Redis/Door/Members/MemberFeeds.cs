@@ -26,7 +26,9 @@ internal sealed class MemberFeeds(RedisKeyspace keyspace)
     private readonly Lock _gate = new();
     private HashSet<NodeId> _reachable = []; // The members that answered the last request for messages.
     private volatile Dictionary<ShardId, NodeId> _sources = []; // It is replaced, and never changed.
-    private ImmutableDictionary<NodeId, long> _formerSources = []; // Until each confirms that, or its lease expires.
+
+    // Members that may still send a shard's messages, until they answer a new request or their lease expires.
+    private ImmutableDictionary<NodeId, long> _formerSources = [];
     private Task? _subscribing;
     private int _monitored; // How many members answered the last request for commands.
     private Task _monitoring = Task.CompletedTask;
