@@ -195,6 +195,24 @@ public sealed class RetryTests
         Assert.Single(strict.All);
     }
 
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 3)]
+    public async Task Only_a_write_waits_for_seconds_after_its_second_refusal_for_overload(bool isWrite, int attempts)
+    {
+        var busy = new RpcFailure(StatusCode.ResourceExhausted, "etcdserver: too many requests", wasSent: true);
+        using ScriptedTransport servers = new ScriptedTransport().Answers(
+            busy, busy, isWrite ? new Proto.PutResponse { Header = new() } : new Proto.RangeResponse { Header = new() });
+        using QuorateClient client = servers.Client(static options => options.CallTimeout = TimeSpan.FromHours(1));
+
+        Task running = isWrite ? client.Kv.PutAsync("k", "v") : client.Kv.GetAsync("k");
+        servers.Time.Advance(TimeSpan.FromSeconds(2));
+        Assert.Equal(attempts, servers.All.Count);
+        servers.Time.Advance(TimeSpan.FromSeconds(2));
+        await running;
+        Assert.Equal(3, servers.All.Count);
+    }
+
     // Goal: a server that refuses a login for a moment is there, also for who gives up at once when nobody is.
     [Fact]
     public async Task A_login_that_is_refused_for_now_is_tried_again()

@@ -21,6 +21,9 @@ internal sealed class CallPipeline(
     // A proxy may name any time, but another endpoint can recover sooner.
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(5);
 
+    // gRPC has no Retry-After. Quick retries of large writes would multiply the load of an overloaded cluster.
+    private static readonly TimeSpan OverloadPause = TimeSpan.FromSeconds(3);
+
     private readonly ImmutableArray<Uri> _addresses = [.. options.Endpoints];
     private readonly long _start = options.Time.GetTimestamp();
 
@@ -109,6 +112,7 @@ internal sealed class CallPipeline(
         TimeSpan? inDoubtSince = null;
         var judge = new CallRetries(Rules, Endpoints, repeat, tokens.HasUser);
         RpcFailure? last = null;
+        int overloads = 0;
         try
         {
             while (true)
@@ -154,6 +158,11 @@ internal sealed class CallPipeline(
                 if (next.IsOver) { return End(last, next.IsLate); }
                 record.Retried();
                 TimeSpan pause = next.Pause + (last.RetryAfter < MaxRetryAfter ? last.RetryAfter : MaxRetryAfter);
+                if (last.Message == FailureClassifier.TooManyRequests && repeat != Repeat.Freely && ++overloads > 1)
+                {
+                    pause += OverloadPause;
+                }
+
                 if (pause > TimeSpan.Zero) { await Task.Delay(pause, options.Time, stop.Token).ConfigureAwait(false); }
             }
         }

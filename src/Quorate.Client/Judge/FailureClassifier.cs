@@ -29,6 +29,7 @@ internal static class FailureClassifier
     public const string LeaseExists = "etcdserver: lease already exists";
     public const string LeaseNotFound = "etcdserver: requested lease not found";
     public const string NoSpace = "etcdserver: mvcc: database space exceeded";
+    public const string TooManyRequests = "etcdserver: too many requests";
     public const string AuthNotEnabled = "etcdserver: authentication is not enabled";
 
     private const string WrongPassword = "etcdserver: authentication failed, invalid user ID or password";
@@ -37,7 +38,7 @@ internal static class FailureClassifier
     // also said to whoever waits for a write that was proposed.
     private static readonly string[] NotNow =
     [
-        "etcdserver: no leader", "etcdserver: too many requests", "etcdserver: rpc not supported for learner",
+        "etcdserver: no leader", TooManyRequests, "etcdserver: rpc not supported for learner",
         "etcdserver: this member does not hold the keyspace, or not yet; ask again, or another member",
     ];
 
