@@ -310,6 +310,8 @@ internal sealed partial class FaultCluster : IDisposable
             {
                 if (_wasErased[node]) { start.ArgumentList.Add("--initial-cluster-state=existing"); }
                 if (_shims.Length > 0) { _shims[node].AddTo(start); }
+                start.Environment.Remove("DOTNET_gcConcurrent"); // These two are meant for a load generator.
+                start.Environment.Remove("DOTNET_GCgen0size");
                 if (Shape.HeapBytes is { } heap) { start.Environment["DOTNET_GCHeapHardLimit"] = $"{heap:X}"; }
                 return _lab?.Launch(node, start) ?? Process.Start(start)!;
             },
