@@ -44,6 +44,23 @@ public sealed class DeliveryTests
     }
 
     [Fact]
+    public async Task A_replica_that_cannot_refresh_its_settings_reports_the_events_that_follow_their_choice()
+    {
+        var listeners = new ShardListeners();
+        var node = new FakeNode(RedisKind.WithListeners(_ => listeners.Of(FakeNode.Shard)));
+        var door = new RedisKeyspace(node, listeners, "cache", RedisKind.Machine.Id);
+        (var subscriber, var client) = (new RespClient(door), new RespClient(door));
+        await subscriber.Do("PSUBSCRIBE *");
+        await client.Do("SET early x");
+
+        node.LinearizableOutcome = RequestOutcome.NoLeader;
+        await client.DoTogether("CONFIG SET notify-keyspace-events E$", "SET late x");
+        node.LinearizableOutcome = RequestOutcome.Done;
+
+        Assert.Contains("late", await subscriber.Do("PING"));
+    }
+
+    [Fact]
     public async Task The_messages_and_events_of_all_shards_have_the_order_of_their_commands()
     {
         (var subscriber, var client) = (new RespClient(_door), new RespClient(_door));

@@ -18,8 +18,11 @@ internal sealed class KeyspaceConfiguration(RedisKeyspace keyspace)
     private static readonly TimeSpan BetweenRefreshes = TimeSpan.FromSeconds(1);
 
     private readonly Lock _settingsGate = new();
+    private readonly Lock _eventsGate = new(); // The replica takes it, so nothing reads the disk under it.
     private (ShardId Shard, ulong Index) _configured;
+    private (ShardId Shard, ulong Index) _eventsRead;
     private volatile EventChoice _events = EventChoice.None;
+    private volatile bool _mayHaveNewEvents;
     private volatile bool _hasLooked;
 
     /// <summary>The setting <c>command-memory-limit</c>.</summary>
@@ -99,11 +102,27 @@ internal sealed class KeyspaceConfiguration(RedisKeyspace keyspace)
     }
 
     /// <inheritdoc cref="IChangeListener.Configured"/>
-    public void Configured() =>
+    public void Configured()
+    {
+        _mayHaveNewEvents = true;
         keyspace.Scheduler.Begin(() => _ = keyspace.Node.Supervisor.RunAsync("redis-settings", RefreshAsideAsync));
+    }
 
-    /// <summary>Takes the setting for events from a replica that cannot serve a read yet.</summary>
-    public void ReadEvents(IStoreReader store) => _events = Settings.ReadEvents(store);
+    /// <summary>
+    /// Reads a changed setting for events before the replica applies the next command. The refresh would come too late
+    /// for a replica that catches up, whose subscribers would then miss events.
+    /// </summary>
+    /// <param name="shard">The first shard.</param>
+    /// <param name="entry">The entry of the next command.</param>
+    /// <param name="store">The state before that command.</param>
+    /// <param name="isNewReplica">True if the replica cannot serve a read yet.</param>
+    public void Reaches(ShardId shard, LogIndex entry, IStoreReader store, bool isNewReplica)
+    {
+        if (!_mayHaveNewEvents && !isNewReplica) { return; }
+        _mayHaveNewEvents = false;
+        EventChoice events = Settings.ReadEvents(store);
+        lock (_eventsGate) { (_events, _eventsRead) = (events, (shard, entry.Value)); }
+    }
 
     // Refreshes run concurrently, and an older view must not overwrite the settings of a newer one.
     private void Configure(ShardId shard, IReadView view)
@@ -112,7 +131,12 @@ internal sealed class KeyspaceConfiguration(RedisKeyspace keyspace)
         {
             if (shard == _configured.Shard && view.AppliedIndex.Value < _configured.Index) { return; }
             _configured = (shard, view.AppliedIndex.Value);
-            _events = Settings.ReadEvents(view);
+            EventChoice events = Settings.ReadEvents(view);
+            lock (_eventsGate)
+            {
+                if (shard != _eventsRead.Shard || view.AppliedIndex.Value >= _eventsRead.Index) { _events = events; }
+            }
+
             long trackedKeys = long.Parse(Settings.Read(view, Settings.TrackedKeys), CultureInfo.InvariantCulture);
             keyspace.Tracking.Configure((int)Math.Min(int.MaxValue, trackedKeys));
             Uses = MemoryLimit.Read(view) is null ? null : Uses ?? new KeyUses(keyspace.Scheduler);

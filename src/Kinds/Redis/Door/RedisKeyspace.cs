@@ -496,9 +496,7 @@ internal sealed class RedisKeyspace : KeyspaceHandle
     public void Reaches(ShardId shard, LogIndex entry, IStoreReader store)
     {
         if (shard != _attached) { return; }
-
-        // A new replica cannot serve the read that refreshes the settings yet.
-        if (History.Reach(shard, entry)) { Configuration.ReadEvents(store); }
+        Configuration.Reaches(shard, entry, store, isNewReplica: History.Reach(shard, entry));
         if (!History.IsKept || _hasLeft || !IsElsewhere) { return; }
         _hasLeft = true;
         Scheduler.Begin(SendClientsOn);
