@@ -61,7 +61,8 @@ internal sealed class ReplicaReconciler(NodeCore node)
     }
 
     /// <summary>
-    /// Schedules the deletion of a replica that was found at startup, and that the flushed map has dropped.
+    /// Schedules the deletion of files that need no flush of the map: those of a failed creation, or of a replica that
+    /// was found at startup and that the flushed map has dropped.
     /// </summary>
     public void ScheduleDeletion(ShardId shard) => _toDelete[shard] = (node.Map.MapShard, LogIndex.Zero);
 
@@ -280,7 +281,9 @@ internal sealed class ReplicaReconciler(NodeCore node)
             {
                 if (!succeeded)
                 {
-                    _toCreate.TryAdd(descriptor.Shard, self);
+                    // The next attempt for a split's child may wait for the parent, until the split is cancelled.
+                    if (keyspace.SplitThatCreated(shard) is not null) { ScheduleDeletion(shard); }
+                    else { _toCreate.TryAdd(shard, self); }
                     return;
                 }
 
@@ -324,6 +327,7 @@ internal sealed class ReplicaReconciler(NodeCore node)
                 if (!succeeded || sourceFailure is not null)
                 {
                     created?.Discard();
+                    ScheduleDeletion(descriptor.Shard); // A takeover may cancel the split before the next attempt.
                     if (succeeded) { _retryTick = node.Now + node.Config.Raft.ElectionTicks; }
                     if (sourceFailure is not CorruptFileException) { return; }
                     Probes.SplitSourceDamaged.Hit();
