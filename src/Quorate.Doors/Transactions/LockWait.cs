@@ -27,6 +27,7 @@ internal sealed class LockWait(INodeClient node, DoorScheduler scheduler, ulong 
     public static readonly TimeSpan ExtendedLimit = TimeSpan.FromMinutes(5);
 
     private const int MaxDoublings = 5;
+    private const int MaxDoublingsAfterRefusal = 9;
     private const int MinPausesBeforeGate = 3;
 
     private static readonly TimeSpan MinWaitBeforeGate = TimeSpan.FromMilliseconds(100);
@@ -35,6 +36,7 @@ internal sealed class LockWait(INodeClient node, DoorScheduler scheduler, ulong 
     private readonly long _began = scheduler.GetTimestamp();
     private List<(ShardId Shard, Task Sent)>? _closed;
     private int _pauses;
+    private int _refusals;
     private TimeSpan _limit = Limit;
     private TimeSpan _probedAt;
 
@@ -88,10 +90,24 @@ internal sealed class LockWait(INodeClient node, DoorScheduler scheduler, ulong 
             _closed.Add((shard, node.SendAsync(shard, close, CancellationToken.None)));
         }
 
-        ulong longest = 1UL << Math.Min(_pauses++, MaxDoublings);
-        TimeSpan pause = TimeSpan.FromMilliseconds((long)(longest - (scheduler.NextRandom() % ((longest + 1) / 2))));
-        await scheduler.DelayAsync(pause, CancellationToken.None).ConfigureAwait(false);
+        await DelayAsync(Math.Min(_pauses++, MaxDoublings)).ConfigureAwait(false);
         return !stop.IsCancellationRequested;
+    }
+
+    /// <summary>
+    /// Pauses before a transaction's next attempt, and returns false if it must give up. If shards keep refusing it,
+    /// the pauses grow to 512 ms. Each attempt writes to the other shards, so quick ones would keep them all busy.
+    /// </summary>
+    /// <param name="status">How the last attempt has ended.</param>
+    public async ValueTask<bool> PauseAfterAsync(TransactionStatus status)
+    {
+        if (status != TransactionStatus.Unavailable || ++_refusals <= MaxDoublings + 1 || !HasTime)
+        {
+            return await PauseAsync(locked: null).ConfigureAwait(false);
+        }
+
+        await DelayAsync(Math.Min(_refusals - 1, MaxDoublingsAfterRefusal)).ConfigureAwait(false);
+        return true;
     }
 
     /// <summary>Opens the gates that it has closed. If that fails, they open by themselves.</summary>
@@ -99,6 +115,13 @@ internal sealed class LockWait(INodeClient node, DoorScheduler scheduler, ulong 
     {
         foreach ((ShardId shard, Task sent) in _closed ?? []) { _ = OpenAsync(shard, sent); }
         _closed = null;
+    }
+
+    private Task DelayAsync(int doublings)
+    {
+        ulong longest = 1UL << doublings;
+        TimeSpan pause = TimeSpan.FromMilliseconds((long)(longest - (scheduler.NextRandom() % ((longest + 1) / 2))));
+        return scheduler.DelayAsync(pause, CancellationToken.None);
     }
 
     private async Task OpenAsync(ShardId shard, Task closing)

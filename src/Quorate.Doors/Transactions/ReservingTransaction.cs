@@ -47,12 +47,12 @@ internal sealed class ReservingTransaction
     /// <inheritdoc cref="LockWait.Exclude"/>
     public void Exclude(TimeSpan time) => _wait.Exclude(time);
 
-    /// <summary>Pauses before another attempt. Returns false if the time has run out.</summary>
-    public async ValueTask<bool> PauseAsync()
+    /// <inheritdoc cref="LockWait.PauseAfterAsync"/>
+    public async ValueTask<bool> PauseAfterAsync(TransactionStatus status)
     {
         if (_refusedBy is { } shard) { await _wait.ProbeAsync(shard).ConfigureAwait(false); }
         _refusedBy = null;
-        return await _wait.PauseAsync(locked: null).ConfigureAwait(false);
+        return await _wait.PauseAfterAsync(status).ConfigureAwait(false);
     }
 
     /// <summary>Prepares parts that only take locks, and keeps renewing them. It must hold no reservation.</summary>

@@ -221,7 +221,11 @@ internal sealed class TransactionDriver(INodeClient node, DoorScheduler schedule
                 continue;
             }
 
-            if (!outcome.IsTransient || !await wait.PauseAsync(locked: null).ConfigureAwait(false)) { return outcome; }
+            if (!outcome.IsTransient || !await wait.PauseAfterAsync(outcome.Status).ConfigureAwait(false))
+            {
+                return outcome;
+            }
+
             Meter.NoteRetry();
             if (outcome.Status != TransactionStatus.Conflict || plan?.Refusal is not null) { plan = null; }
         }

@@ -124,6 +124,22 @@ public sealed class SlowCommandTests
         });
 
     [Fact]
+    public Task A_transaction_that_a_busy_shard_refuses_is_repeated_ever_more_slowly() => OnOneThread(async () =>
+    {
+        int reads = 0;
+        (_node[3].Outcome, _node[0].BeforeRead) = (RequestOutcome.TooBusy, () => reads++);
+        Task<string> reply = new RespClient(_keyspace).Do("MSET a 1 b 1");
+        for (int step = 0; !reply.IsCompleted && step < 8000; step++)
+        {
+            _time.Clock.Advance(TimeSpan.FromMilliseconds(1));
+        }
+
+        Assert.True(reply.IsCompleted);
+        Assert.StartsWith("-", await reply, StringComparison.Ordinal);
+        Assert.InRange(reads + _node[0].Proposals, 10, 100);
+    });
+
+    [Fact]
     public Task Slow_attempts_with_an_outdated_map_end_within_seconds() => OnOneThread(async () =>
     {
         _node.TakesGroupsForEachOther = true;

@@ -169,7 +169,7 @@ internal sealed partial class CrossSlotRun(RedisKeyspace keyspace, CrossSlotJob[
 
         // The first reservation need not pause, because it waits for locks by its age.
         bool pauses = status != TransactionStatus.ConditionFailed && (wasReserving || _reservation is null);
-        return pauses ? await Transaction.PauseAsync().ConfigureAwait(false) : Transaction.HasTime;
+        return pauses ? await Transaction.PauseAfterAsync(status).ConfigureAwait(false) : Transaction.HasTime;
     }
 
     // A result without an error asks for another attempt, unless it is Done, Unknown or a broken watch.
