@@ -138,6 +138,9 @@ internal static class Seeds
         ("standby", 2200033984), // A recovery repeated its forced change.
         ("transactions", 2200030991), // A lagging plan claimed the old place of an outcome.
         ("swarm", 2200032303), // Faults starved a short run.
+        ("splits", 2200038276), // Quick retries of transactions kept four slow shards busy.
+        ("splits", 2200038394), // A lagging replica learned the choice of keyspace events too late.
+        ("standby", 2200038431), // A failed creation left files of a split that was then cancelled.
         ("upgrades", 2200001800), // A leaving replica and another member both delivered a message below level 26.
         ("upgrades", 2200004494), // A new replica repeated messages that another member had sent, below level 26.
         ("upgrades", 2200001884), // A draft was larger than the tiny queue of this seed, and was never admitted.
