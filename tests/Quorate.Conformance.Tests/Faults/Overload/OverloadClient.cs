@@ -1,6 +1,7 @@
 using System.Text;
 using Amazon.DynamoDBv2;
 using Amazon.Runtime;
+using Amazon.Runtime.Endpoints;
 using Amazon.S3;
 using Amazon.SQS;
 using Confluent.Kafka;
@@ -38,7 +39,7 @@ internal sealed record OverloadClient(Func<string, CancellationToken, Task> Writ
             ServedProtocol.Redis => Redis(new(address)),
             ServedProtocol.Kafka => Kafka(address),
             ServedProtocol.Amqp => Amqp(await AmqpClient.ConnectAsync(cluster, [member], false, default)),
-            ServedProtocol.S3 => S3(new(Credentials, new AmazonS3Config { ServiceURL = url, ForcePathStyle = true })),
+            ServedProtocol.S3 => S3(new(Credentials, S3Config(url))),
             ServedProtocol.DynamoDb => DynamoDb(new(Credentials, new AmazonDynamoDBConfig { ServiceURL = url })),
             _ => Sqs(new(Credentials, new AmazonSQSConfig { ServiceURL = url }), $"{url}000000000000/{Name}"),
         };
@@ -80,6 +81,13 @@ internal sealed record OverloadClient(Func<string, CancellationToken, Task> Writ
         TimesOut = false,
     };
 
+    private static AmazonS3Config S3Config(string url)
+    {
+        var config = new AmazonS3Config { ServiceURL = url, ForcePathStyle = true };
+        config.EndpointProvider = new CachedEndpoint(config.EndpointProvider);
+        return config;
+    }
+
     private static OverloadClient S3(AmazonS3Client s3) => new(
         (key, stop) => s3.PutObjectAsync(
             new() { BucketName = Name, Key = key, InputStream = new MemoryStream(Bytes) }, stop),
@@ -90,4 +98,13 @@ internal sealed record OverloadClient(Func<string, CancellationToken, Task> Writ
 
     private static OverloadClient Sqs(AmazonSQSClient sqs, string queue) =>
         new((_, stop) => sqs.SendMessageAsync(queue, Text, stop), sqs.Dispose);
+
+    // The SDK evaluates its rules for endpoints twice for each request, with the same result for one bucket.
+    private sealed class CachedEndpoint(IEndpointProvider rules) : IEndpointProvider
+    {
+        private Endpoint? _endpoint;
+
+        public Endpoint ResolveEndpoint(EndpointParameters parameters) =>
+            _endpoint ??= rules.ResolveEndpoint(parameters);
+    }
 }
