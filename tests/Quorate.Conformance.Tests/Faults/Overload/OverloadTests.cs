@@ -12,7 +12,6 @@ public sealed class OverloadTests(ITestOutputHelper output)
     private const int Applications = 24;
     private const int PeakSeconds = 6;
     private const int OverloadSeconds = 40;
-    private const int PeriodSeconds = 4;
     private const int MaxRecoverySeconds = 30;
     private const double MinShare = 0.7;
 
@@ -82,23 +81,21 @@ public sealed class OverloadTests(ITestOutputHelper output)
             sockets.Close();
         }
 
-        // The cluster is normal again from the start of the first period that has nearly the peak rate.
+        // The cluster is normal again from the start of the first window that has nearly the peak rate. The clients
+        // do not stop between windows, because the writes that they abandon would take a share of the next one.
         var sinceEnd = Stopwatch.StartNew();
         using OverloadRun usual = await OverloadRun.ConnectAsync(cluster, protocol, Applications);
-        double recovery = 0;
-        while (recovery <= MaxRecoverySeconds)
-        {
-            int[] after = await usual.RunClosedAsync(PeriodSeconds);
-            output.WriteLine($"After: {string.Join(' ', after)}");
-            if (after[1..].Average() >= 0.9 * peak) { break; }
-            recovery = sinceEnd.Elapsed.TotalSeconds;
-        }
+        double connected = sinceEnd.Elapsed.TotalSeconds;
+        int[] after = await usual.RunClosedAsync(MaxRecoverySeconds + PeakSeconds);
+        double recovery = connected + Enumerable.Range(0, MaxRecoverySeconds + 1)
+            .TakeWhile(second => after[second..(second + PeakSeconds)].Average() < 0.9 * peak).Count();
 
         long memory = cluster.Servers.Max(static server => server.PeakResidentBytes);
         double kept = during.Average() / peak;
         output.WriteLine($"Measured: {protocol} has a peak of {peak:F0} writes/s, keeps {kept:P0} of it in overload, "
             + $"is normal {recovery:F0} s after it, and takes {memory >> 20} MiB");
         output.WriteLine($"During: {string.Join(' ', during)}");
+        output.WriteLine($"After: {string.Join(' ', after)}");
 
         Assert.Empty(cluster.Complaints);
         Assert.InRange(peak * OverloadClient.ValueBytes, LogBytesPerSecond / 2, LogBytesPerSecond * 1.1);
