@@ -10,6 +10,7 @@ namespace Quorate.Simulation;
 public sealed partial class SimCluster : ISimState
 {
     private readonly List<ShardId> _served = [];
+    private readonly Dictionary<ShardId, LogIndex> _setUpAt = [];
     private ShardId[] _volumes = [];
 
     /// <summary>The shards that it was born with.</summary>
@@ -101,8 +102,13 @@ public sealed partial class SimCluster : ISimState
             bool isDone = false;
             AskUntil(_ => isDone, within, _ => After(0, () => ProposeAtLeader(
                 shard, command, outcome => isDone |= outcome == RequestOutcome.Done)));
+            _setUpAt[shard] = Nodes.Max(node => node.Core?.StatusOf(shard)?.Applied ?? LogIndex.Zero);
         }
     }
+
+    /// <summary>True if these nodes have applied the commands that set up the keyspaces.</summary>
+    internal bool HoldSetUp(SimNode[] nodes) =>
+        _setUpAt.All(one => nodes.Any(node => node.Core?.StatusOf(one.Key)?.Applied >= one.Value));
 
     /// <summary>Proposes a command on its shard's leader. If there is none, or it dies, no outcome follows.</summary>
     internal void ProposeAtLeader(ShardId shard, ReadOnlyMemory<byte> command, Action<RequestOutcome>? ended = null) =>

@@ -149,6 +149,7 @@ public sealed record QuorumLoss : SimFault
     }
 
     // Some shard must lose its quorum, and the clients' keyspaces must be there afterwards, if only empty.
+    // Transactions also need their topic, which nobody creates again.
     private bool CanRecover(SimCluster cluster, SimNode[] survivors)
     {
         if (survivors.Length == 0 || survivors.Any(static node => node.Core?.IsStopping != false)) { return false; }
@@ -159,6 +160,7 @@ public sealed record QuorumLoss : SimFault
             (!cluster.Options.HasStandby || plan.Shards.All(static shard => !shard.IsLost)) &&
             RecoveryPlan.Make(surveys, new(plan.DeclaredLost) { StartsEmpty = true }).RefusalReason is null &&
             surveys.Any(survey => cluster.Shards.All(shard => survey.Map.Any(known => known.Shard == shard))) &&
+            (!cluster.Options.Transactions || cluster.HoldSetUp(survivors)) &&
             (LosesWrites || cluster.Recovery!.HoldEverything(survivors));
     }
 

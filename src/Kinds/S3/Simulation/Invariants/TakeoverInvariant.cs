@@ -13,6 +13,7 @@ namespace Quorate.S3.Simulation;
 internal sealed class TakeoverInvariant(SimCluster cluster, ShardId index, ChunkInvariant chunks)
 {
     private readonly Dictionary<int, (LogIndex Applied, ChunkId[] InUse)> _sealed = [];
+    private readonly Dictionary<int, ChunkId[]> _beforeGate = []; // What a new member had applied without waiting.
     private LogIndex _incompleteUntil;
     private bool _isChecked;
 
@@ -30,23 +31,34 @@ internal sealed class TakeoverInvariant(SimCluster cluster, ShardId index, Chunk
 
     private void Heard(int node, NodeEvent change)
     {
-        if (change is { Name: "standby-state", Detail: "state=sealed" })
+        if (change is { Name: "standby-state", Detail: "state=catchingup" } && !_beforeGate.ContainsKey(node))
         {
-            using IDisposable aside = cluster.Nodes[node].Disk.SuspendFaults();
-            using IReadView? view = cluster.Nodes[node].Core?.OpenLocalView(index);
-            if (view is null) { return; }
-            _sealed[node] = (view.AppliedIndex, [.. BodyQueries.ChunksInUse(view).Select(static one => one.Id)]);
+            _beforeGate[node] = Read(node)?.InUse ?? [];
+        }
+        else if (change is { Name: "standby-state", Detail: "state=sealed" })
+        {
+            if (Read(node) is { } state) { _sealed[node] = state; }
         }
         else if (change.Name == "shard-forced" && change.Shard == index && !_isChecked)
         {
             _isChecked = true;
-            if (_sealed.TryGetValue(node, out var state)) { Check(state.Applied, state.InUse); }
+            if (_sealed.TryGetValue(node, out var state)) { Check(node, state.Applied, state.InUse); }
         }
     }
 
-    private void Check(LogIndex applied, ChunkId[] inUse)
+    private (LogIndex Applied, ChunkId[] InUse)? Read(int node)
     {
-        // The promise excludes a member that is still catching up from a snapshot or from a gap that it has logged.
+        using IDisposable aside = cluster.Nodes[node].Disk.SuspendFaults();
+        using IReadView? view = cluster.Nodes[node].Core?.OpenLocalView(index);
+        return view is null
+            ? null
+            : (view.AppliedIndex, [.. BodyQueries.ChunksInUse(view).Select(static one => one.Id)]);
+    }
+
+    private void Check(int node, LogIndex applied, ChunkId[] inUse)
+    {
+        // The promise excludes a member that is still catching up: from a snapshot, from a gap that it has logged, or
+        // with the objects that it had when it became a standby member.
         bool isPromised = !cluster.Recovery!.MayTearTransactions && applied >= _incompleteUntil;
         SimNode[] survivors = [.. cluster.Nodes.Where(static node => !node.IsGivenUp)];
         cluster.Note(-1, $"{index} continues with {inUse.Length} chunks; they are promised: {isPromised}");
@@ -55,7 +67,7 @@ internal sealed class TakeoverInvariant(SimCluster cluster, ShardId index, Chunk
             SimChunk? chunk = chunks.Find(id);
             bool isReadable = chunk is not null && chunk.CountOn(survivors) >= chunk.Needed;
             cluster.Demand(
-                isReadable || !isPromised, SimCheck.Protocol,
+                isReadable || !isPromised || _beforeGate.GetValueOrDefault(node, []).Contains(id), SimCheck.Protocol,
                 $"{index} continues from entry {applied} with an object whose chunk {id} the survivors lack");
 
             // Only the lost history has released it.
