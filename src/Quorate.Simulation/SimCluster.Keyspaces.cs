@@ -19,6 +19,9 @@ public sealed partial class SimCluster : ISimState
     /// <summary>The keyspaces as they were after <see cref="CreateLayout"/>.</summary>
     internal KeyspaceList Created { get; private set; } = KeyspaceList.Empty;
 
+    /// <summary>The members at which an operator's request for a split waits, once for each request.</summary>
+    internal List<NodeCore> AskedToSplit { get; } = [];
+
     /// <summary>The shard that keeps members and keyspaces, as far as any node knows.</summary>
     internal ShardId Keeper => Nodes.Any(static node => node.Core?.Map.MapShard == ShardId.Cluster) ? ShardId.Cluster : ShardId.First;
 

@@ -22,7 +22,12 @@ public sealed record GroupSplits : SimFault
         Keyspace keyspace = spread[random.Below(spread.Length)];
         KeyspaceGroup group = keyspace.Groups[random.Below(keyspace.Groups.Length)];
         int slot = random.Chance(1, 2) ? 0 : random.Below(SlotRange.Count);
-        AnyNode(cluster, random).Do(core => SimCluster.Propose(core, new KvCommand.ShardSplit(group.Shard.Value, slot), static _ => { }));
+        AnyNode(cluster, random).Do(core =>
+        {
+            cluster.AskedToSplit.Add(core);
+            SimCluster.Propose(
+                core, new KvCommand.ShardSplit(group.Shard.Value, slot), _ => cluster.AskedToSplit.Remove(core));
+        });
     });
 
     internal override void Finish(SimCluster cluster)

@@ -156,6 +156,14 @@ public sealed record QuorumLoss : SimFault
         RecoveryReport[] surveys =
             [.. survivors.Select(static node => node.Core!.GetRecoveryReport() with { ReachablePeers = [] })];
         var plan = RecoveryPlan.Make(surveys);
+
+        // A waiting request can begin its split during the recovery, and a lost shard can then not start empty.
+        if (survivors.Any(node => cluster.AskedToSplit.Contains(node.Core!))
+            && plan.Shards.Any(static shard => shard.IsLost && shard.Shard != ShardId.First))
+        {
+            return false;
+        }
+
         return !plan.IsDone && plan.RefusalReason is null && plan.KeepsTransactions == cluster.Options.HasStandby &&
             (!cluster.Options.HasStandby || plan.Shards.All(static shard => !shard.IsLost)) &&
             RecoveryPlan.Make(surveys, new(plan.DeclaredLost) { StartsEmpty = true }).RefusalReason is null &&
