@@ -2,7 +2,7 @@
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 exec </dev/null
-export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_CLI_UI_LANGUAGE=en
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 ASPIRE_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_CLI_UI_LANGUAGE=en
 # No process runs long enough to gain from the JIT's profiles, or has cores to spare for the server garbage collector.
 export DOTNET_TieredPGO=0 DOTNET_gcServer=0
 # MSBuild's workers end with their build. Otherwise they would stay, and no step would count their CPU time.
@@ -126,7 +126,7 @@ hash_sources() {
 
 analyzed_build() {
   dotnet build eng/StyleRules -warnaserror -v quiet -p:Analyze=true &&
-    dotnet build -warnaserror -v quiet "-p:StyleRules=$PWD/eng/StyleRules/bin/Debug/net10.0/StyleRules.dll"
+    dotnet build -warnaserror -v quiet "-p:StyleRules=$PWD/eng/StyleRules/bin/Debug/net11.0/StyleRules.dll"
 }
 
 # install_and_compile [--soak] installs what the tests need beside the build, which needs none of it. It sets $built to
@@ -176,7 +176,7 @@ tests() {
 run_tests() { timed "$1" tests "${@:2}" || touch "$results/failed-run"; }
 
 # assembly NAME prints the path of the tests' assembly. "dotnet test" starts faster with it than with its project.
-assembly() { echo "tests/$1/bin/Debug/net10.0/$1.dll"; }
+assembly() { echo "tests/$1/bin/Debug/net11.0/$1.dll"; }
 
 all_results() { grep -ho '<UnitTestResult [^>]*' "$results/${trx:-tests}"-*/*.trx 2>/dev/null; }
 

@@ -20,7 +20,7 @@ workloads=fillrandom,fillrandom,overwrite,waitforcompaction,readrandom,readrando
 ours() { # ROUND NAME WORKLOADS THREADS SYNC SECONDS
   local sync=()
   [ "$5" = 0 ] || sync=(--sync)
-  dotnet src/Quorate/bin/Release/net10.0/quorate.dll bench engine "$3" --dir "$work/data" --num "$keys" --key-size 16 --value-size 256 \
+  dotnet src/Quorate/bin/Release/net11.0/quorate.dll bench engine "$3" --dir "$work/data" --num "$keys" --key-size 16 --value-size 256 \
     --mem-table-bytes "$memtable" --cache-bytes "$cache" --threads "$4" "${sync[@]}" --seconds "$6" --format json >"$work/ours-$2-$1"
 }
 

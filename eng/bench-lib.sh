@@ -124,7 +124,7 @@ wait_for_log() {
 # Builds the load generator, unless STREAM_LOAD names it.
 build_stream_load() {
   [ -n "${STREAM_LOAD:-}" ] || dotnet build bench/Quorate.StreamLoad -c Release -v quiet >&2
-  : "${STREAM_LOAD:=bench/Quorate.StreamLoad/bin/Release/net10.0/Quorate.StreamLoad}"
+  : "${STREAM_LOAD:=bench/Quorate.StreamLoad/bin/Release/net11.0/Quorate.StreamLoad}"
 }
 
 # peak PID: the most MiB that were ever resident.

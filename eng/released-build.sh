@@ -11,6 +11,8 @@ if [ ! -d "$build" ]; then
   work="$(mktemp -d "$cache/building.XXXXXX")"
   trap 'rm -rf "$work"' EXIT
   git archive "$commit" | tar -x -C "$work"
+  # A release asks for the SDK of its time. The current one builds it too, and RollForward lets it use this runtime.
+  rm -f "$work/global.json"
   # The caller may itself run under dotnet, whose variables point to the files of its own SDK.
   # The release was checked when it was made, so this build only emits code: it skips analyzers, nullable analysis,
   # warnings, documentation, symbols, reference assemblies and the package audit. One compiler process serves all
@@ -20,7 +22,7 @@ if [ ! -d "$build" ]; then
     -p:UseSharedCompilation=true -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:Nullable=annotations \
     -p:WarningLevel=0 -p:TreatWarningsAsErrors=false -p:GenerateDocumentationFile=false -p:DebugType=none \
     -p:EmbedAllSources=false -p:ProduceReferenceAssembly=false -p:NuGetAudit=false \
-    -p:EnableSourceControlManagerQueries=false >&2
+    -p:EnableSourceControlManagerQueries=false -p:RollForward=Major >&2
   mv -T "$work/out" "$build" 2>/dev/null || [ -d "$build" ] # Another run may have been first.
 fi
 echo "$build"

@@ -37,7 +37,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet test
       - run: dotnet test tests/Quorate.Embedding.Tests
 
@@ -52,7 +52,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: eng/package.sh --version "${GITHUB_REF_NAME#v}" --only packages artifacts/release
       - run: sha256sum -- *nupkg >SHA256SUMS
         working-directory: artifacts/release
@@ -81,7 +81,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - name: Build the binary, and start a cluster with it
         run: |
           eng/package.sh --version "${GITHUB_REF_NAME#v}" --only native artifacts/native

@@ -1,6 +1,6 @@
 # The native binary on an image without a shell. From the root of the sources:
 #   docker build -f deploy/docker/Dockerfile -t quorate .
-FROM mcr.microsoft.com/dotnet/sdk:10.0-noble AS build
+FROM mcr.microsoft.com/dotnet/sdk:11.0-resolute AS build
 RUN apt-get update && apt-get install -y --no-install-recommends clang zlib1g-dev && rm -rf /var/lib/apt/lists/*
 WORKDIR /source
 COPY . .
@@ -8,7 +8,7 @@ COPY . .
 ARG RELEASE
 RUN eng/package.sh ${RELEASE:+--version "$RELEASE"} --only native /out && mkdir /data
 
-FROM mcr.microsoft.com/dotnet/runtime-deps:10.0-noble-chiseled
+FROM mcr.microsoft.com/dotnet/runtime-deps:11.0-resolute-chiseled
 COPY --from=build /out/quorate /usr/local/bin/quorate
 COPY --from=build --chown=$APP_UID:$APP_UID /data /data
 # An empty directory for "quorate init", so that a volume at this path belongs to the user.

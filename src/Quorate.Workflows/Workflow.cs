@@ -53,7 +53,7 @@ public sealed class Workflow<TState> : Workflow
     [RequiresUnreferencedCode("The state is serialized by reflection; pass a JsonTypeInfo instead.")]
     [RequiresDynamicCode("The state is serialized by reflection; pass a JsonTypeInfo instead.")]
     public Workflow(string name)
-        : this(name, [], (JsonTypeInfo<TState>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TState)))
+        : this(name, [], JsonSerializerOptions.Web.GetTypeInfo<TState>())
     {
     }
 

@@ -1,11 +1,12 @@
-using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Quorate.Client;
 using StackExchange.Redis;
 using Xunit;
+using Xunit.Sdk;
+using Xunit.v3;
 
 // An application has up to 15 processes, so two at once would starve a small machine.
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+[assembly: Parallelization(Mode = ParallelMode.None)]
 
 namespace Quorate.Apps.Tests;
 

@@ -27,7 +27,7 @@ public sealed class HostTests
     }
 
     [Fact]
-    public void The_container_makes_one_client_and_refuses_wrong_options()
+    public async Task The_container_makes_one_client_and_refuses_wrong_options()
     {
         using ServiceProvider right = new ServiceCollection()
             .AddQuorateClient(static options => options.Endpoints.Add(new Uri("http://127.0.0.1:1"))).BuildServiceProvider();
@@ -37,7 +37,8 @@ public sealed class HostTests
         using ServiceProvider wrong = new ServiceCollection().AddQuorateClient(static _ => { }).BuildServiceProvider();
         OptionsValidationException e = Assert.Throws<OptionsValidationException>(() => wrong.GetRequiredService<QuorateClient>());
         Assert.Contains("Endpoints is empty", e.Message, StringComparison.Ordinal);
-        Assert.Throws<OptionsValidationException>(() => wrong.GetRequiredService<IStartupValidator>().Validate());
+        await Assert.ThrowsAsync<OptionsValidationException>(
+            () => wrong.GetRequiredService<IAsyncStartupValidator>().ValidateAsync());
     }
 
     [Fact]

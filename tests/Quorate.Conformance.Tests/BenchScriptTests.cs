@@ -38,7 +38,7 @@ public sealed class BenchScriptTests
             $"BENCH_BINARY={ServerProcess.Binary}", string.Create(CultureInfo.InvariantCulture, $"PORT={port}"),
             "CLIENTS=4", "SETTLE=0", "FILL_SECONDS=60", "STALL_SECONDS=5",
             "RATES=5000", "MEMBERS=1", "COLD_KEYS=10000",
-            "STREAM_LOAD=bench/Quorate.StreamLoad/bin/Debug/net10.0/Quorate.StreamLoad",
+            "STREAM_LOAD=bench/Quorate.StreamLoad/bin/Debug/net11.0/Quorate.StreamLoad",
             .. arguments.StartsWith("kafka", StringComparison.Ordinal) ? ["BENCH_PEERS="] : Array.Empty<string>(),
         ];
         string[] parts = script switch

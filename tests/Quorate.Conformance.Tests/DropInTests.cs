@@ -70,7 +70,7 @@ public sealed class DropInTests : IDisposable
         // etcd ends itself by the signal that it has served; .NET tells 128 + 15.
         Assert.Equal(143, process.ExitCode);
         string log = await error;
-        JsonElement[] lines = [.. log.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(l => JsonDocument.Parse(l).RootElement)];
+        JsonElement[] lines = [.. log.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(l => JsonElement.Parse(l))];
         Assert.Contains(lines, l => l.GetProperty("msg").GetString() == "ready to serve client requests" && l.GetProperty("level").GetString() == "info");
         Assert.Equal("stopped", lines[^1].GetProperty("msg").GetString());
         Assert.Equal(log, File.ReadAllText(Path.Combine(_directory, "log")));

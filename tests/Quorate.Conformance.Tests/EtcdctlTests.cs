@@ -62,7 +62,7 @@ public sealed class EtcdctlTests
         Assert.Equal("", Run(etcdctl, endpoint, "get", "--prefix", $"{prefix}/"));
 
         string json = Run(etcdctl, endpoint, "get", "x", "-w", "json");
-        long revision = System.Text.Json.JsonDocument.Parse(json).RootElement.GetProperty("header").GetProperty("revision").GetInt64();
+        long revision = System.Text.Json.JsonElement.Parse(json).GetProperty("header").GetProperty("revision").GetInt64();
         Assert.Equal($"{prefix}/a\n3\n", Run(etcdctl, endpoint, "get", $"{prefix}/a", $"--rev={revision - 2}"));
         Assert.Equal($"compacted revision {revision}\n", Run(etcdctl, endpoint, "compaction", $"{revision}"));
         Tool.Result compacted = Tool.Run(etcdctl, ["--endpoints", endpoint, "get", "x", $"--rev={revision - 1}"]);

@@ -12,7 +12,7 @@ namespace Quorate.Conformance.Tests;
 [Trait("Category", "Long")]
 public sealed partial class FirstStepsTests : IDisposable
 {
-    private const string BuildFolder = "$PWD/src/Quorate/bin/Debug/net10.0";
+    private const string BuildFolder = "$PWD/src/Quorate/bin/Debug/net11.0";
 
     // Without a terminal, redis-cli prints another format. An election on a busy machine outlasts etcdctl's timeouts.
     internal const string Terminal = $$"""

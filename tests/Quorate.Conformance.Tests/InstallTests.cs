@@ -179,7 +179,7 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
             if (libraries.Length == 0) { continue; }
             using ZipArchive symbols = ZipFile.OpenRead(Path.ChangeExtension(path, ".snupkg"));
             Assert.All(libraries, library => Assert.NotNull(symbols.GetEntry(Path.ChangeExtension(library, ".pdb"))));
-            Assert.Single(files, static file => file.EndsWith(".xml", StringComparison.Ordinal) && file.Contains("/net10.0/Quorate.", StringComparison.Ordinal));
+            Assert.Single(files, static file => file.EndsWith(".xml", StringComparison.Ordinal) && file.Contains("/net11.0/Quorate.", StringComparison.Ordinal));
         }
     }
 

@@ -57,7 +57,7 @@ public sealed class MigrateTests
 
         migration.Terminate();
         Assert.Equal(0, migration.WaitForExit());
-        JsonElement told = JsonDocument.Parse(migration.Output).RootElement;
+        JsonElement told = JsonElement.Parse(migration.Output);
         Assert.True(told.GetProperty("equal").GetBoolean());
         Assert.Equal(everything.Kvs.Count, told.GetProperty("keys").GetInt32());
         Assert.Equal(everything.Header.Revision, told.GetProperty("revision").GetInt64());
@@ -232,7 +232,7 @@ public sealed class MigrateTests
     private static (long Hash, long Compacted) HashKv(string etcdctl, string endpoint, long revision)
     {
         string json = Tool.Run(etcdctl, ["--endpoints", endpoint, "endpoint", "hashkv", "--rev", $"{revision}", "-w", "json"]).Succeeded();
-        JsonElement hash = JsonDocument.Parse(json).RootElement[0].GetProperty("HashKV");
+        JsonElement hash = JsonElement.Parse(json)[0].GetProperty("HashKV");
         return (hash.GetProperty("hash").GetInt64(), hash.GetProperty("compact_revision").GetInt64());
     }
 

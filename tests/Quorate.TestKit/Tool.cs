@@ -20,7 +20,7 @@ public static class Tool
     /// <summary>The program's path, or a skip with the reason why this machine cannot run the test.</summary>
     public static string Find(string name)
     {
-        foreach (string directory in new[] { "/usr/bin", "/usr/local/bin", "/bin", "/usr/sbin", "/sbin" })
+        foreach (string directory in new[] { "/usr/local/bin", "/usr/bin", "/bin", "/usr/sbin", "/sbin" })
         {
             string path = Path.Combine(directory, name);
             if (File.Exists(path)) { return path; }

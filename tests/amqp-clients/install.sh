@@ -12,7 +12,6 @@ has_npm_packages() { cmp -s package-lock.json "$home/node_modules/installed-lock
 missing() {
   [ -d /usr/lib/python3/dist-packages/pika ] || echo python3-pika
   [ -d /usr/lib/python3/dist-packages/celery ] || echo python3-celery
-  command -v npm >/dev/null || echo nodejs npm
 }
 
 install_npm_packages() {

@@ -12,10 +12,6 @@ if [ "$(cat "$home/python/installed" 2>/dev/null)" != "$packages" ]; then
   micromamba create -q -y --no-pyc -p "$home/python" -c conda-forge $packages >&2
   echo "$packages" >"$home/python/installed"
 fi
-if ! command -v npm >/dev/null; then
-  apt-get update -q >&2
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends nodejs npm >&2
-fi
 cmp -s package-lock.json "$home/node_modules/installed-lock.json" && exit 0
 cp package.json package-lock.json "$home"
 npm ci --prefix "$home" --ignore-scripts --no-audit --no-fund >&2

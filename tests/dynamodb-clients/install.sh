@@ -5,10 +5,6 @@ set -euo pipefail
 cd "$(dirname "$0")"
 home=/usr/local/lib/dynamodb-clients
 cmp -s package-lock.json "$home/node_modules/installed-lock.json" && exit 0
-if ! command -v npm >/dev/null; then
-  apt-get update -q >&2
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends nodejs npm >&2
-fi
 mkdir -p "$home"
 cp package.json package-lock.json "$home"
 npm ci --prefix "$home" --ignore-scripts --no-audit --no-fund >&2

@@ -16,22 +16,12 @@ install_newer_kafka_python() {
   micromamba create -q -y --no-pyc -p "$home/python" -c conda-forge $newer && echo "$newer" >"$home/python/installed"
 }
 
-# Debian's Node.js is too old for @platformatic/kafka.
-newer_node="nodejs=24"
-has_newer_node() { [ "$(cat "$home/node/installed" 2>/dev/null)" = "$newer_node" ]; }
-
-install_newer_node() {
-  rm -rf "$home/node"
-  micromamba create -q -y --no-pyc -p "$home/node" -c conda-forge "$newer_node" && echo "$newer_node" >"$home/node/installed"
-}
-
 has_npm_packages() { cmp -s package-lock.json "$home/node_modules/installed-lock.json"; }
 
 missing() {
   command -v kcat >/dev/null || echo kcat
   [ -d /usr/lib/python3/dist-packages/kafka ] || echo python3-kafka
   [ -d /usr/lib/python3/dist-packages/confluent_kafka ] || echo python3-confluent-kafka
-  command -v npm >/dev/null || echo nodejs npm
   has_npm_packages || echo npm-packages
 }
 
@@ -52,8 +42,6 @@ install_packages() {
 
 if [ -n "$(missing)" ] && [ "$(id -u)" -eq 0 ]; then install_packages >&2; fi
 if ! has_newer_kafka_python && [ "$(id -u)" -eq 0 ]; then install_newer_kafka_python >&2; fi
-if ! has_newer_node && [ "$(id -u)" -eq 0 ]; then install_newer_node >&2; fi
 wanted="$(missing | tr '\n' ' ')"
-has_newer_node || wanted+="nodejs-24 (needs micromamba) "
 has_newer_kafka_python || wanted+="kafka-python-2.3 (needs micromamba)"
 [ -z "$wanted" ] || { echo "not installed: $wanted"; exit 1; }

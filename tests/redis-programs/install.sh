@@ -15,7 +15,6 @@ missing() {
   command -v sidekiq >/dev/null || echo ruby-sidekiq
   [ -d /usr/lib/python3/dist-packages/redis ] || echo python3-redis
   [ -d /usr/lib/python3/dist-packages/celery ] || echo python3-celery
-  command -v npm >/dev/null || echo nodejs npm
   has_npm_packages || echo npm-packages
 }
 

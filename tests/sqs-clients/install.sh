@@ -4,13 +4,9 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 home=/usr/local/lib/sqs-clients
-missing=$(
-  command -v npm >/dev/null || echo nodejs npm
-  /usr/bin/python3 -c 'import boto3' 2>/dev/null || echo python3-boto3
-)
-if [ -n "$missing" ]; then
+if ! /usr/bin/python3 -c 'import boto3' 2>/dev/null; then
   apt-get update -q >&2
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends $missing >&2
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends python3-boto3 >&2
 fi
 cmp -s package-lock.json "$home/node_modules/installed-lock.json" && exit 0
 mkdir -p "$home"

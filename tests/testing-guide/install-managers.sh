@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Installs uv, pnpm and a Node.js that the newest Vitest accepts, which only the soak needs. Run it as root.
+# Installs uv and pnpm, which only the soak needs. Run it as root.
 set -euo pipefail
 home=/usr/local/lib/package-managers
-packages="nodejs=24 pnpm=10 uv"
-[ "$(cat "$home/installed" 2>/dev/null)" != "$packages" ] || exit 0
+pnpm=pnpm@12.31.0
+[ "$(cat "$home/installed" 2>/dev/null)" != "uv $pnpm" ] || exit 0
 rm -rf "$home"
-micromamba create -q -y -p "$home" -c conda-forge $packages >&2
-echo "$packages" >"$home/installed"
+micromamba create -q -y -p "$home" -c conda-forge uv >&2
+npm install --global --prefix "$home" --no-audit --no-fund "$pnpm" >&2
+echo "uv $pnpm" >"$home/installed"

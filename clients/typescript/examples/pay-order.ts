@@ -1,7 +1,7 @@
 // Marks an order as paid in Redis and publishes the event to Kafka, in one transaction.
 //
 // Create the topic first: quorate stream create orders -e 127.0.0.1:9092
-// Then run: node pay-order.ts http://127.0.0.1:2379     (Before Node 22.18, rename the file to pay-order.mjs.)
+// Then run: node pay-order.ts http://127.0.0.1:2379
 import { Client } from "quorate";
 
 const client = new Client(process.argv.slice(2));

@@ -1,7 +1,7 @@
 // Adds each record of the topic sales to its customer's total, exactly once. Ctrl+C stops it.
 //
 // Create the topic first: quorate stream create sales -e 127.0.0.1:9092
-// Then run: node sum-sales.ts http://127.0.0.1:2379     (Before Node 22.18, rename the file to sum-sales.mjs.)
+// Then run: node sum-sales.ts http://127.0.0.1:2379
 import { Client } from "quorate";
 
 const stop = new AbortController();

@@ -88,7 +88,8 @@ internal sealed class LeaderLoop(
         await Task.WhenAny(working, Task.Delay(Timeout.InfiniteTimeSpan, leadership.Lost)).ConfigureAwait(false);
         if (!working.IsCompleted)
         {
-            await Task.WhenAny(working, Task.Delay(timeToLive / 10, time)).ConfigureAwait(false);
+            await working.WaitAsync(timeToLive / 10, time, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!working.IsCompleted)
             {
                 logger.LogError(

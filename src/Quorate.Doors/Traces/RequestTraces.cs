@@ -66,14 +66,16 @@ public sealed class RequestTraces(INodeClient node, Func<IReadOnlyList<ReportedN
     {
         _waiting.Writer.TryComplete();
         _ends.TrySetResult();
-        await Task.WhenAny(_running, Task.Delay(LongestEnd)).ConfigureAwait(false); // What waits is still sent.
+
+        // The waiting traces are still sent.
+        await _running.WaitAsync(LongestEnd).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task RunAsync()
     {
         while (await _waiting.Reader.WaitToReadAsync().ConfigureAwait(false))
         {
-            await Task.WhenAny(_ends.Task, Task.Delay(Settling, node.Time)).ConfigureAwait(false);
+            await _ends.Task.WaitAsync(Settling, node.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var requests = new List<TracedRequest>();
             while (_waiting.Reader.TryRead(out TracedRequest? request)) { requests.Add(request); }
             ImmutableArray<RequestTrace> traces = await MakeAsync(requests).ConfigureAwait(false);

@@ -385,7 +385,8 @@ internal static class ServerHost
             // There may be thousands, and they let it go some at a time.
             int holding = node.Statuses.Count(status => status.Members.Any(member => member.Node == node.Node));
             if (holding < left) { (left, most) = (holding, Task.Delay(LongestFarewell, node.Time)); }
-            await Task.WhenAny(stopping, Task.Delay(TimeSpan.FromMilliseconds(100), node.Time));
+            await stopping.WaitAsync(TimeSpan.FromMilliseconds(100), node.Time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         log.Write(LogSeverity.Info, "removed", new LogField("message", "the data-dir used by this member must be removed."));

@@ -39,7 +39,7 @@ internal static class ApplyCommand
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (parsed.GetValue(schema))
             {
-                await output.WriteAsync(SeedSchema.ReadText());
+                output.Write(SeedSchema.ReadText());
                 return;
             }
 
@@ -63,7 +63,7 @@ internal static class ApplyCommand
                 (long changes, List<SeedData> data) = await ShowPlanAsync(seed, run, encrypts, Show);
                 failure = ExitCode.Failed;
                 if (!parsed.GetValue(dryRun)) { await run.ApplyAsync(data); }
-                await output.WriteLineAsync(plan is not null
+                output.WriteLine(plan is not null
                     ? new JsonObject { ["dryRun"] = parsed.GetValue(dryRun), ["changes"] = changes, ["plan"] = plan }
                         .ToJsonString()
                     : changes == 0 ? "Nothing to change."

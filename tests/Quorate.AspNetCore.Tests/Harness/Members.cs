@@ -1,8 +1,10 @@
 using Quorate.Client;
 using Xunit;
+using Xunit.Sdk;
+using Xunit.v3;
 
 // Each test is an application with several instances; two cores are shared by all of them.
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+[assembly: Parallelization(Mode = ParallelMode.None)]
 [assembly: Trait("Category", "Long")]
 [assembly: AssemblyFixture(typeof(Quorate.AspNetCore.Tests.Members))]
 

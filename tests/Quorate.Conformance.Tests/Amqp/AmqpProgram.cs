@@ -15,7 +15,7 @@ internal abstract class AmqpProgram(AmqpProgram.Settings settings) : IDisposable
     {
         string project = Path.Combine(Scripts, "Frameworks");
         Tool.Run(Tool.Find("dotnet"), ["build", project, "--disable-build-servers"], seconds: 600).Succeeded();
-        return Path.Combine(project, "bin", "Debug", "net10.0", "Frameworks.dll");
+        return Path.Combine(project, "bin", "Debug", "net11.0", "Frameworks.dll");
     });
 
     public Settings Given { get; } = settings;

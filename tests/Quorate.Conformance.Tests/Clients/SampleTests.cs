@@ -124,7 +124,7 @@ public sealed class SampleTests
 
     private static string Urls(ClusterProcesses cluster) => string.Join(',', cluster.Servers.Select(static server => server.Endpoint));
 
-    // Built together with these tests, so in the same configuration: .../bin/Release/net10.0.
+    // Built together with these tests, so in the same configuration: .../bin/Release/net11.0.
     internal static RunningTool Sample(string name, params string[] arguments)
     {
         var ours = new DirectoryInfo(AppContext.BaseDirectory);

@@ -173,7 +173,7 @@ public sealed class NewMachine : IDisposable
                 <Project Sdk="Microsoft.NET.Sdk{(package is "AspNetCore" or "ServiceDiscovery" or "Server" ? ".Web" : "")}">
                   <PropertyGroup>
                     <OutputType>Exe</OutputType>
-                    <TargetFramework>net10.0</TargetFramework>
+                    <TargetFramework>net11.0</TargetFramework>
                     <Nullable>enable</Nullable>
                     <ImplicitUsings>enable</ImplicitUsings>
                   </PropertyGroup>
@@ -197,7 +197,7 @@ public sealed class NewMachine : IDisposable
         File.WriteAllText(Path.Combine(folder, $"All{source}.csproj"), """
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <EnableDefaultItems>false</EnableDefaultItems>
               </PropertyGroup>
               <ItemGroup><ProjectReference Include="*/*.csproj" ReferenceOutputAssembly="false" /></ItemGroup>

@@ -24,11 +24,9 @@ public sealed class KafkaKillTests
     [InlineData(3, "consumer")]
     public async Task Platformatic_loses_nothing_when_leaders_are_killed(int shards, string groupProtocol)
     {
-        const string Node = "/usr/local/lib/kafka-clients/node/bin/node";
-        Assert.SkipUnless(File.Exists(Node), "Node.js 24 is not installed; .ci/run installs it");
         using var kafka = new KafkaCluster(3, shards, replicas: 3);
         using var producers = new NumberProducers(kafka.Brokers, new RunningTool(
-            "/usr/bin/env", $"NODE_PATH={KafkaCluster.FindNodePackages()}", Node,
+            "/usr/bin/env", $"NODE_PATH={KafkaCluster.FindNodePackages()}", Tool.Find("node"),
             KafkaCluster.Script("numbers_platformatic.cjs"), kafka.Brokers, NumberProducers.Topic, groupProtocol));
         await producers.WaitForAsync(200);
         for (int round = 0; round < 2; round++)

@@ -8,7 +8,6 @@ namespace Quorate.Conformance.Tests.Kafka;
 public sealed class RegistryClientTests
 {
     private const string Home = "/usr/local/lib/registry-clients";
-    private const string Node = "/usr/local/lib/kafka-clients/node/bin/node";
 
     private static readonly string Scripts = Path.Combine(Sources.Directory, "tests", "registry-clients");
 
@@ -23,7 +22,7 @@ public sealed class RegistryClientTests
         {
             "net" => ["dotnet", Build()],
             "py" => [$"{Home}/python/bin/python", Path.Combine(Scripts, "rounds.py")],
-            _ => [$"NODE_PATH={Home}/node_modules", Node, Path.Combine(Scripts, "rounds.cjs")],
+            _ => [$"NODE_PATH={Home}/node_modules", Tool.Find("node"), Path.Combine(Scripts, "rounds.cjs")],
         };
         using var kafka = new KafkaCluster(3, shards, replicas: 3, hasRegistry: true);
         ServerProcess leader = await kafka.FindLeaderAsync();
@@ -55,6 +54,6 @@ public sealed class RegistryClientTests
     {
         string project = Path.Combine(Scripts, "Serializers");
         Tool.Run(Tool.Find("dotnet"), ["build", project, "--disable-build-servers"], seconds: 600).Succeeded();
-        return Path.Combine(project, "bin", "Debug", "net10.0", "Serializers.dll");
+        return Path.Combine(project, "bin", "Debug", "net11.0", "Serializers.dll");
     }
 }

@@ -62,7 +62,7 @@ public sealed class TestingGuideTests(PackagedBinary packaged) : IClassFixture<P
         Assert.SkipUnless(File.Exists($"{Managers}/installed"), "run tests/testing-guide/install-managers.sh");
         return Shell(_folder, $$"""
             mkdir -p tools
-            ln -sf /bin/{sh,sed,dirname,uname} tools
+            ln -sf /bin/{sh,sed,dirname,uname} $(command -v node npm npx) tools
             export PATH=$PWD/.venv/bin:{{Managers}}/bin:$PWD/tools NO_COLOR=1 AWS_EC2_METADATA_DISABLED=true
             {{commands.Replace("~/quorate", packaged.Packages, StringComparison.Ordinal)}}
             """);

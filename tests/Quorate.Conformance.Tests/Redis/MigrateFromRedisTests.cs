@@ -57,7 +57,7 @@ public sealed class MigrateFromRedisTests
         source.Do("PERSIST renewed");
         migration.Terminate();
         Assert.True(migration.WaitForExit() == 0, migration.Output + migration.Error);
-        JsonElement told = JsonDocument.Parse(migration.Output).RootElement;
+        JsonElement told = JsonElement.Parse(migration.Output);
         Assert.True(told.GetProperty("equal").GetBoolean());
 
         // The model of what was written, not only the tool's word.

@@ -35,7 +35,8 @@ public sealed class S3ClientTests(S3Cluster s3) : IClassFixture<S3Cluster>, IDis
         return WithKillAsync(client, (endpoint, survivors) => Task.Run(() => Tool.Run(
             Tool.Find("env"),
             [
-                "-i", $"PATH={Clients}:/usr/bin:/bin", $"HOME={_home}", "LANG=C.UTF-8", $"AWS_ENDPOINT_URL={endpoint}",
+                "-i", $"PATH={Clients}:/usr/local/bin:/usr/bin:/bin", $"HOME={_home}", "LANG=C.UTF-8",
+                $"AWS_ENDPOINT_URL={endpoint}",
                 $"AWS_ACCESS_KEY_ID={SignedCluster.KeyId}", $"AWS_SECRET_ACCESS_KEY={SignedCluster.Secret}",
                 $"DOTNET_ROOT={Environment.GetEnvironmentVariable("DOTNET_ROOT")}", $"QUORATE={ServerProcess.Binary}",
                 $"MEMBERS={survivors}", "bash", Script(), client, client,

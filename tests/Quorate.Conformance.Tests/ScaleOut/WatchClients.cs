@@ -84,7 +84,7 @@ internal sealed class WatchClients : IClients
         return
         [
             .. output[..(output.LastIndexOf('\n') + 1)].Split('\n', StringSplitOptions.RemoveEmptyEntries)
-                .Select(static line => JsonDocument.Parse(line).RootElement).Where(static answer => answer.GetProperty("Events").ValueKind == JsonValueKind.Array)
+                .Select(static line => JsonElement.Parse(line)).Where(static answer => answer.GetProperty("Events").ValueKind == JsonValueKind.Array)
                 .SelectMany(static answer => answer.GetProperty("Events").EnumerateArray()).Select(static change => change.GetProperty("kv"))
                 .Select(static kv => (kv.GetProperty("mod_revision").GetInt64(), ByteString.FromBase64(kv.GetProperty("value").GetString()!).ToStringUtf8())),
         ];

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Json.Schema;
 using Xunit;
@@ -14,8 +15,7 @@ internal sealed class OpenApiDocumentCheck(string text)
     private readonly HashSet<string> _used = [];
     private readonly HashSet<string> _answers = [];
     private readonly Dictionary<JsonNode, JsonSchema> _parsed = [];
-    private readonly EvaluationOptions _options =
-        new() { EvaluateAs = SpecVersion.Draft202012, OutputFormat = OutputFormat.Hierarchical };
+    private readonly EvaluationOptions _options = new() { OutputFormat = OutputFormat.Hierarchical };
 
     /// <summary>The document, whose schemas refer to each other as those of a JSON Schema do.</summary>
     public JsonNode Json { get; } =
@@ -83,10 +83,11 @@ internal sealed class OpenApiDocumentCheck(string text)
         if (!_parsed.TryGetValue(schema, out JsonSchema? parsed))
         {
             _parsed[schema] = parsed = JsonSchema.FromText(
-                $$"""{"$defs":{{Schemas.ToJsonString()}},"allOf":[{{schema.ToJsonString()}}]}""");
+                $$"""{"$defs":{{Schemas.ToJsonString()}},"allOf":[{{schema.ToJsonString()}}]}""",
+                new() { Dialect = Dialect.Draft202012, SchemaRegistry = new() });
         }
 
-        EvaluationResults results = parsed.Evaluate(JsonNode.Parse(body), _options);
+        EvaluationResults results = parsed.Evaluate(JsonElement.Parse(body), _options);
         Assert.True(results.IsValid, $"{body} does not match {schema.ToJsonString()}.");
         Note(results, "");
     }
@@ -95,7 +96,7 @@ internal sealed class OpenApiDocumentCheck(string text)
     private void Note(EvaluationResults results, string place)
     {
         _used.Add(place);
-        foreach (EvaluationResults inner in results.Details.Where(static inner => inner.IsValid))
+        foreach (EvaluationResults inner in results.Details?.Where(static inner => inner.IsValid) ?? [])
         {
             string step = inner.EvaluationPath.ToString()[results.EvaluationPath.ToString().Length..];
             Note(inner, step == "/$ref" ? Uri.UnescapeDataString(inner.SchemaLocation.Fragment[1..]) : place + step);

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Net.Http.Json;
 using Quorate.Doors.Host;
 using Quorate.Doors.Traces;
 using Quorate.Fixtures;

@@ -10,7 +10,7 @@ namespace Quorate.Simulation.Tests.Planted;
 /// <summary>The source files of the product. The symbols of each built assembly list them, wherever they lie.</summary>
 internal static class ProductFiles
 {
-    public static readonly CSharpParseOptions Parsing = new(LanguageVersion.CSharp14);
+    public static readonly CSharpParseOptions Parsing = new(LanguageVersion.Latest);
 
     private static readonly Guid EmbeddedSource = new("0E8A571B-6926-466E-B4AD-8AB04611F5FE");
     private static readonly Guid CompilerOptions = new("B5FEEC05-8CD0-4A83-96DA-466284BB4BD8");

@@ -8,7 +8,7 @@ internal class Hangfire : JobQueue
     private static readonly Lazy<string> Program = new(static () =>
     {
         Tool.Run(Tool.Find("dotnet"), ["build", Project, "--disable-build-servers"], seconds: 600).Succeeded();
-        return Path.Combine(Project, "bin", "Debug", "net10.0", "HangfireJobs.dll");
+        return Path.Combine(Project, "bin", "Debug", "net11.0", "HangfireJobs.dll");
     });
 
     public override string Installed => Project;

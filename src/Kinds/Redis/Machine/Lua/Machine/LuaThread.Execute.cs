@@ -479,7 +479,7 @@ internal sealed partial class LuaThread
         }
     }
 
-    private LuaClosure MakeClosure(LuaClosure outer, Prototype prototype, Span<LuaValue> registers)
+    private LuaClosure MakeClosure(LuaClosure outer, Prototype prototype, ReadOnlySpan<LuaValue> registers)
     {
         Runtime.TakeBytes(56 + (8 * prototype.Captures.Length));
         Cell[] captured = prototype.Captures.Length == 0 ? [] : new Cell[prototype.Captures.Length];
