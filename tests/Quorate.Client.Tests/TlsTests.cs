@@ -41,8 +41,8 @@ public sealed class TlsTests : IDisposable
         Issue("other", issuer: null);
         AuthenticationException e = await Assert.ThrowsAsync<AuthenticationException>(() => ConnectAsync(new TlsOptions { CaFile = PathOf("other.crt") }));
         Assert.Contains(
-            "'CN=server' was not issued by a trusted certificate authority (CA); its issuer is 'CN=issuing'", e.Message,
-            StringComparison.Ordinal);
+            "'CN=server' was not issued by a trusted certificate authority (CA); its issuer is 'CN=issuing'",
+            e.GetBaseException().Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -27,7 +27,7 @@ test("the examples of the README run as printed on a fresh cluster", async (t) =
   const exited = once(dev, "exit");
   t.after(() => dev.kill() && exited);
   const { value: line } = await createInterface(dev.stdout)[Symbol.asyncIterator]().next();
-  const { QUORATE_ENDPOINTS: endpoint, KAFKA_BOOTSTRAP_SERVERS: kafka } = JSON.parse(line) as Record<string, string>;
+  const { QUORATE_ENDPOINTS: endpoint, KAFKA_BOOTSTRAP_SERVERS: kafka } = JSON.parse(line!) as Record<string, string>;
 
   const readme = readFileSync(`${setting("CLIENTS")}/typescript/README.md`, "utf8")
     .replaceAll("http://127.0.0.1:2379", endpoint!)

@@ -51,7 +51,7 @@ internal sealed class StreamLink : IDisposable
         catch (Exception e) when (e is SocketException or AuthenticationException)
         {
             link.Dispose();
-            throw new IOException($"{server}: {e.Message}", e);
+            throw new IOException($"{server}: {e.GetBaseException().Message}", e);
         }
         catch
         {

@@ -43,7 +43,7 @@ internal sealed class RedisLink : IDisposable
         catch (Exception e) when (e is SocketException or AuthenticationException)
         {
             _connection.Dispose();
-            throw new IOException($"{server}: {e.Message}", e);
+            throw new IOException($"{server}: {e.GetBaseException().Message}", e);
         }
 
         Reader = new RespReader(to => _stream.Read(to));

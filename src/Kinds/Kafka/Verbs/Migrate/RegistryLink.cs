@@ -88,7 +88,8 @@ internal sealed class RegistryLink : IDisposable
             }
             catch (HttpRequestException e) when (e.InnerException is AuthenticationException cause)
             {
-                throw Failure(ExitCode.Failed, $"TLS has failed. Check {Option}-cacert. {cause.Message}");
+                throw Failure(
+                    ExitCode.Failed, $"TLS has failed. Check {Option}-cacert. {cause.GetBaseException().Message}");
             }
             catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
             {
