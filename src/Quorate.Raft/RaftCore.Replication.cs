@@ -22,6 +22,12 @@ public sealed partial class RaftCore
     // Invariant: on the leader, the total payload size of the entries after _commit. 0 otherwise.
     private long _uncommittedBytes;
 
+    /// <summary>
+    /// An entry that this replica has committed, and that a leader has replaced. That takes more lost disk writes than
+    /// the group tolerates (Recall.md). The replica can then follow that leader only if it is rebuilt.
+    /// </summary>
+    public LogPosition? ReplacedCommit { get => field?.Index == _commit ? field : null; private set; }
+
     /// <summary>Proposes a command. Only the leader accepts proposals.</summary>
     /// <param name="payload">
     /// The entry's payload. The caller must not modify the payload until the entry is compacted
@@ -90,6 +96,11 @@ public sealed partial class RaftCore
             // Commit no further than the last entry in the message, because later entries may not match the leader's.
             CommitTo(LogIndex.Min(append.Commit, append.LastIndex));
             AcknowledgeAppend(append.From, append.LastIndex);
+        }
+        else if (append.Previous.Index == _commit && _log.TermAt(_commit) is { } term && term != append.Previous.Term)
+        {
+            // After a rejection, the leader would send the same append at once, and without end.
+            ReplacedCommit = new(_commit, term);
         }
         else
         {

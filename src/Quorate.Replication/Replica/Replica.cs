@@ -367,8 +367,10 @@ internal sealed partial class Replica
     /// <inheritdoc cref="SnapshotTransfers.OnProgress"/>
     public void OnSnapshotProgress(in SnapshotProgress progress) => _snapshots.OnProgress(progress);
 
-    /// <inheritdoc cref="ReplicaCheck.FindDivergence()"/>
-    public CorruptFileException? FindDivergence() => _consistencyCheck.FindDivergence();
+    /// <summary>Returns an error if the replica's state differs from that of the others; otherwise null.</summary>
+    public CorruptFileException? FindDivergence() => _raft.ReplacedCommit is { } entry && !IsHalted
+        ? new(Directory, 0, $"the leader lacks its committed entry {entry.Index}, so other members have lost writes")
+        : _consistencyCheck.FindDivergence();
 
     public void Step(RaftMessage message, NodeId from)
     {

@@ -323,6 +323,19 @@ public sealed class RecallTests
         Assert.Equal(expected, replica.Core.CanBeDiscarded);
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void A_replaced_entry_is_reported_if_it_was_committed_and_rejected_otherwise(int commit, bool isReported)
+    {
+        var replica = new TestReplica(new(1), State([3, 3], 3, 0, commit, Three), new(), 1);
+        replica.Settle();
+        replica.Core.Step(new AppendEntries(From(2, 4), At(2, 4), [], new(2)));
+        replica.Settle();
+        Assert.Equal(isReported ? At(2, 3) : null, replica.Core.ReplacedCommit);
+        Assert.Equal(!isReported, replica.Outbox.Any(static one => one is AppendEntriesReply { Accepted: false }));
+    }
+
     // Replica 1 of three, with two entries of term 3 on its disk, in its second life.
     private static TestReplica Started(RaftOptions options)
     {
