@@ -563,6 +563,9 @@ public sealed record ShardStatus(
     ShardId Shard, ReplicaId Replica, Role Role, Term Term, ReplicaId Leader, NodeId LeaderNode, LogIndex Commit,
     LogIndex Applied, LogIndex LastIndex, bool IsLearner, long DiskBytes, ImmutableArray<ReplicaLocation> Members)
 {
+    /// <summary>True while the replica receives a snapshot. It applies no new entry meanwhile.</summary>
+    public bool IsReceivingSnapshot { get; init; }
+
     /// <summary>The size of the obsolete files that open reads still pin.</summary>
     public long PinnedObsoleteBytes { get; init; }
 

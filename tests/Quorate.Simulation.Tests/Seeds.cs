@@ -144,6 +144,8 @@ internal static class Seeds
         ("standby", 2200041920), // A new member applied an upload before its gate was enabled.
         ("transactions", 2200042440), // The only survivor had missed the creation of the topic.
         ("quorum-loss", 2200045406), // A waiting request began to split a lost shard.
+        ("sites", 2200048377), // The leader had replaced a follower's committed entry.
+        ("queues", 2200046927), // A member's slow snapshot kept transactions locked.
         ("upgrades", 2200001800), // A leaving replica and another member both delivered a message below level 26.
         ("upgrades", 2200004494), // A new replica repeated messages that another member had sent, below level 26.
         ("upgrades", 2200001884), // A draft was larger than the tiny queue of this seed, and was never admitted.

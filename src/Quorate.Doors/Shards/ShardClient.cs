@@ -30,6 +30,12 @@ internal sealed class ShardClient(INodeClient node, string door)
     /// <summary>Returns a request that carries a command to another member, or null for the usual one.</summary>
     public Func<ReadOnlyMemory<byte>, byte[]?>? Wrap { get; set; }
 
+    /// <summary>
+    /// True if the leader's member proposes the commands while this member's replica receives a snapshot. That replica
+    /// could reply only afterwards.
+    /// </summary>
+    public bool BypassesSnapshots { get; set; }
+
     /// <summary>Follows the commands that <c>ProposeAsync</c> gives to a local shard other than the first.</summary>
     public ICommandFollowUp? FollowUp { get; set; }
 
@@ -188,6 +194,12 @@ internal sealed class ShardClient(INodeClient node, string door)
     private ShardRequest RequestOf(ShardId shard, ShardQuery query) =>
         new(door, shard, query.Encode(), query.ChangesNothing) { AdmitsReply = query.AdmitsReply };
 
+    private ShardRequest RequestOf(ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers)
+    {
+        byte[] bytes = Wrap?.Invoke(command) ?? [Propose, .. command.Span];
+        return new(door, shard, bytes, IsRepeatable?.Invoke(command) == true) { AdmitsReply = buffers?.AdmitsReply };
+    }
+
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ProposeResult> RouteAsync(
         ShardId shard, ReadOnlyMemory<byte> command, ProposalBuffers? buffers, IInlineCaller? caller,
@@ -197,6 +209,13 @@ internal sealed class ShardClient(INodeClient node, string door)
         {
             if (!IsAway(shard))
             {
+                if (BypassesSnapshots && node.ShardCalls is { } calls
+                    && node.StatusOf(shard) is { IsReceivingSnapshot: true, Leader.IsNone: false } status)
+                {
+                    return await calls.CallMemberAsync(status.LeaderNode, RequestOf(shard, command, buffers), stop)
+                        .ConfigureAwait(false);
+                }
+
                 ProposeResult result = buffers is null
                     ? await ProposeHereAsync(shard, command, caller, stop).ConfigureAwait(false)
                     : await ProposeHereAsync(shard, buffers, caller, stop).ConfigureAwait(false);
@@ -209,11 +228,7 @@ internal sealed class ShardClient(INodeClient node, string door)
                 if (result.Outcome != RequestOutcome.NoShard || _isForAnyMember || !IsAway(shard)) { return result; }
             }
 
-            byte[] bytes = Wrap?.Invoke(command) ?? [Propose, .. command.Span];
-            var request = new ShardRequest(door, shard, bytes, IsRepeatable?.Invoke(command) == true)
-            {
-                AdmitsReply = buffers?.AdmitsReply,
-            };
+            ShardRequest request = RequestOf(shard, command, buffers);
             if (await SearchAsync(request, stop).ConfigureAwait(false) is { } answer) { return answer; }
         }
     }

@@ -23,6 +23,7 @@ internal static class ShardSender
         this INodeClient node, ShardCommand sent, CancellationToken stop = default)
     {
         var router = ShardClient.ForAnyMember(node, DoorNames.Transactions);
+        router.BypassesSnapshots = true; // Other parts of the transaction hold locks meanwhile.
         ReadOnlyMemory<byte> command = sent.Command.Encode();
         ProposalBuffers? buffers = sent.AdmitsReply is null ? null : new() { AdmitsReply = sent.AdmitsReply };
         buffers?.Command.Raw(command.Span);

@@ -181,6 +181,9 @@ internal sealed partial class Replica
         _loop.RetryStandbyGates();
     }
 
+    /// <inheritdoc cref="ShardStatus.IsReceivingSnapshot"/>
+    public bool IsReceivingSnapshot => _snapshots.IsReceiving;
+
     /// <summary>Abandons the snapshot that this replica is receiving.</summary>
     public void AbandonSnapshot() => _snapshots.AbandonReceiver();
 

@@ -67,7 +67,7 @@ internal sealed class ReplicaReports(
             raft.Membership, engine.DiskBytes + engine.UnflushedBytes, engine.ObsoleteBytes, _leaderChanges,
             replicaCount,
             replica.Pressure, engine.CompactedBytes, check.Counts, replica.ScrubbedBytes, replica.ScrubDamage,
-            IsDamaged);
+            IsDamaged, replica.IsReceivingSnapshot);
         if (LastStatus is { } cached && key == _statusKey) { return cached; }
         _statusKey = key;
         return LastStatus = MakeStatus(engine, standbys);
@@ -132,6 +132,7 @@ internal sealed class ReplicaReports(
             ScrubbedBytes = replica.ScrubbedBytes,
             ScrubDamage = replica.ScrubDamage,
             IsDamaged = IsDamaged,
+            IsReceivingSnapshot = replica.IsReceivingSnapshot,
             Operations = machine.Operations,
             Transactions = replica.Transactions,
             Revision = replica.IsBlank ? 0 : replica.Revision,
@@ -151,5 +152,6 @@ internal sealed class ReplicaReports(
         Role Role, Term Term, ReplicaId Vote, ReplicaId Leader, LogIndex Commit, long LogBytes, LogIndex Applied,
         Membership Membership, long DiskBytes, long PinnedObsoleteBytes, long LeaderChanges, int ReplicaCount,
         int Pressure,
-        long CompactedBytes, CheckCounts Checks, long ScrubbedBytes, long ScrubDamage, bool IsDamaged);
+        long CompactedBytes, CheckCounts Checks, long ScrubbedBytes, long ScrubDamage, bool IsDamaged,
+        bool IsReceivingSnapshot);
 }

@@ -35,6 +35,9 @@ internal sealed class SnapshotTransfers(
     /// <summary>True if no transfer is in progress, and no entries are retained for a follower.</summary>
     public bool IsIdle => _senders.Count == 0 && _catchUpUntil == 0 && _receiver is null && _received is null;
 
+    /// <inheritdoc cref="ShardStatus.IsReceivingSnapshot"/>
+    public bool IsReceiving => _receiver is not null;
+
     /// <summary>
     /// See <see cref="ShardLoop.MaySendSnapshotChunk"/>. The rate limit is ignored once the entries after the snapshot
     /// approach their memory limit, because dropping those entries would restart the transfer.
