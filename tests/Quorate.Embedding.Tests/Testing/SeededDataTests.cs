@@ -120,7 +120,8 @@ public sealed class SeededDataTests(SeededDataTests.Seeded seeded) : IClassFixtu
     [Fact]
     public async Task A_reset_does_not_send_an_untouched_queue_again()
     {
-        // One counter numbers the messages of all queues.
+        // One counter numbers the messages of all queues. The purge gives this queue its latest numbers.
+        await JobsAsync("PurgeQueue");
         for (int i = 0; i < 2; i++) { await _cluster.ResetAsync(Stop); }
         decimal before = await FirstNumberAsync();
         for (int i = 0; i < 6; i++) { await _cluster.ResetAsync(Stop); }

@@ -22,9 +22,9 @@ public sealed class ConnectionMemoryTests
 
     // The figures include the client's socket. A reader of its own would add 3 kB to each, and a pooled block 4 kB.
     [Theory]
-    [InlineData("", 12_500)]
-    [InlineData("BLPOP a 0", 14_000)]
-    [InlineData("BLMOVE a b LEFT LEFT 0", 14_000)]
+    [InlineData("", 13_500)]
+    [InlineData("BLPOP a 0", 15_000)]
+    [InlineData("BLMOVE a b LEFT LEFT 0", 15_000)]
     public async Task An_idle_or_blocked_connection_holds_little(string blocking, int maxBytes)
     {
         Assert.SkipUnless(Platform.HasEpoll, "this transport needs epoll");

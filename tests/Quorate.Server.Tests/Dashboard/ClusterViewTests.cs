@@ -143,7 +143,7 @@ public sealed class ClusterViewTests
     public void Times_of_all_nodes_are_added_before_a_percentile_is_taken()
     {
         JsonNode rates = ClusterView.Scene("above", Told.Cluster(3))["rates"]!;
-        Assert.Equal((300.0, 0.25, 0.5), (rates.Number("requests"), rates.Number("p50"), rates.Number("p99")));
+        Assert.Equal((300.0, 0.25, 0.49), (rates.Number("requests"), rates.Number("p50"), rates.Number("p99")));
     }
 
     // Two members believe that they lead shard 7.

@@ -26,13 +26,15 @@ public sealed class DoorTableTests
             Calls = [new KeyspaceCalls("cache", [get, new CallMeter("SET")]), new KeyspaceCalls("secret", [get])],
         };
         await using EtcdDoor door = await EtcdDoor.Open(beside: other);
+
+        // Only the connection that asks is open. The client's pool may open several for the calls below.
+        await door.GetWith("/metrics", "quorate_connections{door=\"etcd\",keyspace=\"\"} 1");
         await door.Call(Rpcs.KeyspaceCreate, new KeyspaceCreateRequest { Name = "cache" });
         await door.Put("a", "1");
         await door.ErrorOf(Rpcs.Put, EtcdDoor.NewPut("", "x"));
 
         string[] expected =
         [
-            "quorate_connections{door=\"etcd\",keyspace=\"\"} 2", // The client's, and the one that asks.
             "quorate_connections{door=\"test\",keyspace=\"cache\"} 0",
             "quorate_connections_refused_total{door=\"test\",keyspace=\"cache\"} 0",
             "quorate_requests_total{door=\"etcd\",keyspace=\"default\",call=\"KV/Put\",outcome=\"ok\"} 1",
