@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
+using Quorate.Core;
 using Quorate.Node.Files;
 
 namespace Quorate.Node.Encryption;
@@ -132,7 +133,8 @@ public sealed class MasterKeys
         {
             lineNumber++;
             if (line.Length == 0 || line[0] == '#') { continue; }
-            if (!Convert.TryFromBase64String(line, bytes, out int length) || length != MasterKey.Length)
+            if (!Convert.TryFromBase64String(Base64Text.ClearUnusedBits(line), bytes, out int length)
+                || length != MasterKey.Length)
             {
                 bool isHex = line.Length == 2 * MasterKey.Length && line.All(char.IsAsciiHexDigit);
                 throw new MasterKeyException(

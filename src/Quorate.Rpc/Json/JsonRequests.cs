@@ -129,7 +129,7 @@ internal static class JsonRequests
         string text = reader.GetString()!.Replace('-', '+').Replace('_', '/');
         if (!text.Contains('=')) { text = text.PadRight((text.Length + 3) / 4 * 4, '='); }
         bytes = new byte[text.Length];
-        return Convert.TryFromBase64String(text, bytes, out int length)
+        return Convert.TryFromBase64String(Base64Text.ClearUnusedBits(text), bytes, out int length)
             ? UnsafeByteOperations.UnsafeWrap(bytes.AsMemory(0, length))
             : throw Unfit(field, "base64");
     }

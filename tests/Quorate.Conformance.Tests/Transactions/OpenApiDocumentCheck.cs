@@ -99,6 +99,7 @@ internal sealed class OpenApiDocumentCheck(string text)
         foreach (EvaluationResults inner in results.Details?.Where(static inner => inner.IsValid) ?? [])
         {
             string step = inner.EvaluationPath.ToString()[results.EvaluationPath.ToString().Length..];
+            if (step == "/items/items") { step = "/items"; } // JsonSchema.Net 8 repeats the keyword.
             Note(inner, step == "/$ref" ? Uri.UnescapeDataString(inner.SchemaLocation.Fragment[1..]) : place + step);
         }
     }

@@ -1,3 +1,4 @@
+using Quorate.Core;
 using Quorate.Doors.Http1;
 using Quorate.S3.Door.Checksums;
 
@@ -71,10 +72,11 @@ internal sealed class PayloadClaims
             throw new S3Exception(S3Error.XAmzContentSHA256Mismatch);
         }
 
-        if (_md5 is not null && !Convert.FromBase64String(_md5).AsSpan().SequenceEqual(digests.Md5))
+        if (_md5 is not null && FromBase64(_md5, ChecksumMethod.Md5.Bytes) is { } md5
+            && !md5.AsSpan().SequenceEqual(digests.Md5))
         {
             throw new S3Exception(S3Error.BadDigest)
-                .With("ExpectedDigest", _isPart ? _md5 : Convert.ToHexStringLower(Convert.FromBase64String(_md5)))
+                .With("ExpectedDigest", _isPart ? _md5 : Convert.ToHexStringLower(md5))
                 .With("CalculatedDigest", Convert.ToBase64String(digests.Md5));
         }
 
@@ -96,6 +98,7 @@ internal sealed class PayloadClaims
     private static byte[]? FromBase64(string text, int length)
     {
         byte[] bytes = new byte[length];
+        text = Base64Text.ClearUnusedBits(text);
         return Convert.TryFromBase64String(text, bytes, out int written) && written == length ? bytes : null;
     }
 

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Hashing;
 using System.Security.Cryptography;
+using Quorate.Core;
 
 namespace Quorate.S3.Machine.Index;
 
@@ -37,7 +38,8 @@ internal static class MultipartDigests
         {
             bool isValid = parts[i].Checksum.Algorithm == algorithm
                 && Convert.TryFromBase64String(
-                    parts[i].Checksum.Value, digests.AsSpan(i * width, width), out int length)
+                    Base64Text.ClearUnusedBits(parts[i].Checksum.Value), digests.AsSpan(i * width, width),
+                    out int length)
                 && length == width;
             if (!isValid) { return null; }
         }
