@@ -120,7 +120,9 @@ public sealed class SeededDataTests(SeededDataTests.Seeded seeded) : IClassFixtu
     [Fact]
     public async Task A_reset_does_not_send_an_untouched_queue_again()
     {
-        // One counter numbers the messages of all queues. The purge gives this queue its latest numbers.
+        // One counter numbers the messages of all queues, and a cluster's first reset sends them all again. The purge
+        // gives this queue the latest numbers after that.
+        await _cluster.ResetAsync(Stop);
         await JobsAsync("PurgeQueue");
         for (int i = 0; i < 2; i++) { await _cluster.ResetAsync(Stop); }
         decimal before = await FirstNumberAsync();
