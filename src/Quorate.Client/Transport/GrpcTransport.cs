@@ -119,7 +119,7 @@ internal sealed class GrpcTransport : ITransport
             && !root.Message.Contains("ping", StringComparison.Ordinal);
 
         // The ports of Kafka and of peers, and ports with TLS, close the connection, as a server that dies does.
-        bool mayBeOtherPort = wasSent || root is HttpIOException
+        bool mayBeOtherPort = wasSent || root is HttpIOException or HttpRequestException
             || root is SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown };
         string address = endpoint.GetLeftPart(UriPartial.Authority);
         string what = isOtherProtocol ? $"{address} does not speak gRPC: {UseEtcdPort}"
