@@ -132,6 +132,16 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
     public async Task The_Aspire_template_runs_with_its_default_settings()
     {
         string folder = machine.Create("quorate-aspire", "My-App");
+
+        // The AppHost gets Aspire's CLI through dnx, which ignores the folder of fallback packages.
+        string cache = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
+            ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
+        IEnumerable<string> sources = Directory.GetDirectories(cache, "aspire.cli*")
+            .SelectMany(Directory.GetDirectories)
+            .Select(static (path, index) => $"""<add key="aspire-{index}" value="{path}" />""");
+        await File.WriteAllTextAsync(
+            Path.Combine(folder, "nuget.config"),
+            $"<configuration><packageSources>{string.Concat(sources)}</packageSources></configuration>");
         string settings = await File.ReadAllTextAsync(Path.Combine(folder, "Web", "Properties", "launchSettings.json"));
         using var http = new HttpClient { Timeout = Eventually.Deadline };
         http.BaseAddress = new((string)JsonNode.Parse(settings)!["profiles"]!["http"]!["applicationUrl"]!);
