@@ -136,12 +136,16 @@ public sealed class InstallTests(NewMachine machine) : IClassFixture<NewMachine>
         // The AppHost gets Aspire's CLI through dnx, which ignores the folder of fallback packages.
         string cache = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
             ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
-        IEnumerable<string> sources = Directory.GetDirectories(cache, "aspire.cli*")
-            .SelectMany(Directory.GetDirectories)
-            .Select(static (path, index) => $"""<add key="aspire-{index}" value="{path}" />""");
+        string feed = Directory.CreateDirectory(Path.Combine(machine.Home, "aspire-feed")).FullName;
+        foreach (string package in Directory.GetDirectories(cache, "aspire.cli*")
+            .SelectMany(static one => Directory.GetFiles(one, "aspire.*.nupkg", SearchOption.AllDirectories)))
+        {
+            File.Copy(package, Path.Combine(feed, Path.GetFileName(package)));
+        }
+
         await File.WriteAllTextAsync(
             Path.Combine(folder, "nuget.config"),
-            $"<configuration><packageSources>{string.Concat(sources)}</packageSources></configuration>");
+            $"""<configuration><packageSources><add key="aspire" value="{feed}" /></packageSources></configuration>""");
         string settings = await File.ReadAllTextAsync(Path.Combine(folder, "Web", "Properties", "launchSettings.json"));
         using var http = new HttpClient { Timeout = Eventually.Deadline };
         http.BaseAddress = new((string)JsonNode.Parse(settings)!["profiles"]!["http"]!["applicationUrl"]!);
