@@ -31,14 +31,14 @@ public sealed class DoctorDamageTests
         }
 
         string root = cluster.PathOf("a");
-        await Eventually.TrueAsync(() => Find(root, "*.val").Any());
+        await ValueFiles.WaitUntilFlushedAsync(root, shards: 1);
         Assert.DoesNotContain(DiskChecks.All(root), static finding => finding.Check == "data-files");
         await cluster.StopAsync("a");
         Assert.Equal(Severity.Ok, Assert.Single(DiskChecks.All(root), static f => f.Check == "data-files").Severity);
         Assert.Equal(Severity.Warning, Assert.Single(DamageChecks.All(root, TimeSpan.Zero)).Severity);
 
         // A start deletes the files that no manifest names, and the doctor ignores them.
-        string engine = Path.GetDirectoryName(Find(root, "*.val").First())!;
+        string engine = ValueFiles.FlushedEngines(root).First();
         var disk = new RealFileSystem(engine);
         TableReport table = ManifestInspector.Inspect(disk, "MANIFEST").Tables
             .Select(one => TableInspector.Inspect(disk, one.Name)).First(static one => !one.Separated.IsEmpty);

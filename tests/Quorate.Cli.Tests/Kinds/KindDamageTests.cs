@@ -27,9 +27,9 @@ public sealed class KindDamageTests
             await ledger.WriteAsync(client);
             await cluster.RunAsync($"defrag --keyspace {kind.Name}");
         }));
-        await FlushedAsync(cluster, shards: kinds.Length);
+        await ValueFiles.WaitUntilFlushedAsync(cluster.PathOf("a"), shards: kinds.Length);
         await cluster.StopAsync("a");
-        foreach (string file in ValueFiles(cluster)) { Flip(file, FirstValueOffset); }
+        foreach (string file in ValueFiles.In(cluster.PathOf("a"))) { Flip(file, FirstValueOffset); }
 
         string[] export = ["backup", "export", cluster.PathOf("a"), "--to", cluster.PathOf("exported")];
         AssertRefused(await RunAsync(export));
@@ -67,9 +67,9 @@ public sealed class KindDamageTests
         await CreateAsync(cluster);
         string large = new('v', 2000);
         await cluster.RunAsync("kv put precious old", $"kv put precious {large}", "defrag");
-        await FlushedAsync(cluster, shards: 1);
+        await ValueFiles.WaitUntilFlushedAsync(cluster.PathOf("a"), shards: 1);
         await cluster.StopAsync("a");
-        foreach (string file in ValueFiles(cluster)) { Flip(file, FirstValueOffset); }
+        foreach (string file in ValueFiles.In(cluster.PathOf("a"))) { Flip(file, FirstValueOffset); }
         await cluster.StartAsync(["a"]);
         await Eventually.HoldsAsync(async () =>
         {
@@ -89,10 +89,10 @@ public sealed class KindDamageTests
         await using var cluster = new KindCluster([], "a");
         await CreateAsync(cluster);
         await cluster.RunAsync($"kv put precious {new string('v', 2000)}", "defrag");
-        await FlushedAsync(cluster, shards: 1);
+        await ValueFiles.WaitUntilFlushedAsync(cluster.PathOf("a"), shards: 1);
         await cluster.RunAsync("kv put before 1", "kv put precious new --prev-kv");
         await cluster.StopAsync("a");
-        foreach (string file in ValueFiles(cluster)) { Flip(file, FirstValueOffset); }
+        foreach (string file in ValueFiles.In(cluster.PathOf("a"))) { Flip(file, FirstValueOffset); }
 
         (int code, string output) =
             await RunAsync(["backup", "export", cluster.PathOf("a"), "--skip-damaged", "--to", cluster.PathOf("out")]);
@@ -107,20 +107,11 @@ public sealed class KindDamageTests
         await Eventually.TrueAsync(() => cluster.NodeOf("a").Level == FeatureLevel.Newest);
     }
 
-    // "defrag" only starts a flush, and a value file appears before its flush has ended.
-    private static Task FlushedAsync(KindCluster cluster, int shards) => Eventually.TrueAsync(
-        () => shards == cluster.NodeOf("a").Statuses.Count(status => status.FlushedBytes > 0 && ValueFiles(cluster)
-            .Any(file => file.Contains($"shards/{status.Shard.Value}/", StringComparison.Ordinal))),
-        "value files");
-
     private static void AssertRefused((int Code, string Output) result)
     {
         Assert.True(result.Code == 12, result.Output);
         Assert.Matches("cannot be read.*--skip-damaged", result.Output);
     }
-
-    private static string[] ValueFiles(KindCluster cluster) =>
-        Directory.GetFiles(cluster.PathOf("a"), "*.val", SearchOption.AllDirectories);
 
     private static void Flip(string file, int offset)
     {
