@@ -37,4 +37,52 @@ public sealed class ScrubTests
         Assert.Equal(scrubs, cluster.Nodes.All(each => each.Core!.StatusOf(shard)!.ScrubbedBytes > 0));
         if (scrubs) { cluster.RunUntil(c => c.ReplicasAgree(), TimeSpan.FromSeconds(5)); }
     }
+
+    [Fact]
+    public void A_single_member_reports_corruption_from_its_start_until_a_scrub_finds_none()
+    {
+        var options = new SimOptions
+        {
+            Nodes = 1,
+            FlushEntries = 100,
+            FlushAsleepTicks = long.MaxValue,
+            ScrubBytesPerSecond = 100_000,
+        };
+        using var cluster = SimCluster.Start(5, options);
+        cluster.Run(TimeSpan.FromSeconds(10), new RegisterWorkload());
+        cluster.RunTo(cluster.Now + 40_000_000);
+        SimNode node = cluster.Nodes[0];
+        string file = node.Disk.Files().Where(static name => name.EndsWith(".sst", StringComparison.Ordinal))
+            .MaxBy(LengthOf)!;
+        long bit = 8 * (LengthOf(file) / 2); // A start reads the first block and the last.
+        node.MarkDamaged(isInLog: false);
+        node.Disk.FlipBit(file, bit);
+        cluster.RunUntil(_ => IsDamaged(), TimeSpan.FromSeconds(20));
+
+        Restart();
+        Assert.True(IsDamaged());
+        cluster.RunUntil(_ => node.Core!.StatusOf(ShardId.First)!.ScrubDamage > 0, TimeSpan.FromSeconds(20));
+        Assert.True(IsDamaged());
+
+        node.Disk.FlipBit(file, bit);
+        Restart();
+        Assert.True(IsDamaged());
+        cluster.RunUntil(_ => !IsDamaged(), TimeSpan.FromSeconds(20));
+        Restart();
+        Assert.False(IsDamaged());
+
+        bool IsDamaged() => node.Core!.StatusOf(ShardId.First)!.IsDamaged;
+
+        long LengthOf(string path)
+        {
+            using IFile open = node.Disk.Open(path, OpenMode.Read);
+            return open.Length;
+        }
+
+        void Restart()
+        {
+            node.Kill();
+            node.Start();
+        }
+    }
 }

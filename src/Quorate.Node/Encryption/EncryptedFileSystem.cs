@@ -27,7 +27,7 @@ internal sealed class EncryptedFileSystem(IFileSystem files, DataKeys keys) : Fo
         bool encryptsRecords =
             name.EndsWith(".wal") || name is "next.tmp" or "short.tmp" or "MANIFEST" or "MANIFEST.new";
         if (name.EndsWith(".tmp")) { name = name[..^4]; }
-        bool hasNoUserData = name is "identity" or "peers" or "given-up" or "descriptor" or "damaged";
+        bool hasNoUserData = name is "identity" or "peers" or "given-up" or "descriptor" or "damaged" or "corrupt";
         return !encryptsRecords && !hasNoUserData && name is not (NodeCore.KeysFileName or NewestKeyFile.Name);
     }
 }

@@ -11,12 +11,16 @@ internal sealed class Scrubber(ShardLoop loop)
 {
     private const long BytesPerJob = 256 * 1024; // One job reads for a millisecond or two.
 
+    // The shards in which an earlier run of the member has found corruption.
+    private readonly Queue<ShardId> _toRecheck = new();
+
     // The shards of the current pass over all replicas.
     private ShardId[] _pass = [];
     private int _passIndex; // The shard of _pass that is being scrubbed.
     private bool _hasBegunShard;
     private bool _isRunning;
     private ShardId? _urgentShard;
+    private long _damageAtBegin; // The ScrubDamage of the replica that is being scrubbed, when its scrub began.
     private long _nextPassTick;
     // The token bucket of the rate limit.
     private long _tokens; // In thousandths of a byte; negative if a job read more than it was asked to.
@@ -29,21 +33,21 @@ internal sealed class Scrubber(ShardLoop loop)
     {
         if (_urgentShard is not null || loop.Find(shard) is not { } replica) { return; }
         (_urgentShard, _hasBegunShard) = (shard, false); // The pass will restart its current shard.
-        replica.Engine.BeginScrub();
+        Begin(replica);
     }
+
+    /// <summary>Scrubs a shard like <see cref="ScrubNow"/>, after the other urgent shards.</summary>
+    public void Recheck(ShardId shard) => _toRecheck.Enqueue(shard);
 
     /// <summary>Starts the next scrub job if the rate limit allows it.</summary>
     /// <param name="activeLoops">The number of loops that share the rate.</param>
     public void Tick(int activeLoops)
     {
+        if (_urgentShard is null && _toRecheck.TryDequeue(out ShardId suspect)) { ScrubNow(suspect); }
         if (_urgentShard is { } urgent)
         {
             if (_isRunning) { return; }
-            if (FindScrubbable(urgent) is { } target && target.Engine.NextScrub(BytesPerJob) is { } job)
-            {
-                Run(target, job);
-            }
-            else { _urgentShard = null; }
+            if (FindScrubbable(urgent) is not { } target || !TryContinue(target)) { _urgentShard = null; }
             return;
         }
 
@@ -69,15 +73,37 @@ internal sealed class Scrubber(ShardLoop loop)
         for (IsInPass = true; _passIndex < _pass.Length; (_passIndex, _hasBegunShard) = (_passIndex + 1, false))
         {
             if (FindScrubbable(_pass[_passIndex]) is not { } replica) { continue; }
-            if (!_hasBegunShard) { replica.Engine.BeginScrub(); }
+            if (!_hasBegunShard) { Begin(replica); }
             _hasBegunShard = true;
-            if (replica.Engine.NextScrub(BytesPerJob) is not { } job) { continue; }
-            Run(replica, job);
-            return;
+            if (TryContinue(replica)) { return; }
         }
 
         (_pass, _passIndex, IsInPass) = ([], 0, false);
         _nextPassTick = loop.TicksWithSkips + loop.Config.ScrubTicks;
+    }
+
+    private void Begin(Replica replica)
+    {
+        _damageAtBegin = replica.ScrubDamage;
+        replica.Engine.BeginScrub();
+    }
+
+    // Starts the replica's next job. Returns false if its scrub has ended.
+    private bool TryContinue(Replica replica)
+    {
+        if (replica.Engine.NextScrub(BytesPerJob) is { } job)
+        {
+            Run(replica, job);
+            return true;
+        }
+
+        if (replica.Unrepairable.AwaitsScrub && replica.ScrubDamage == _damageAtBegin)
+        {
+            replica.Unrepairable.Clear();
+            loop.MarkStatusChanged(replica);
+        }
+
+        return false;
     }
 
     private void Run(Replica replica, EngineJob job)

@@ -285,6 +285,7 @@ public sealed partial class ShardLoop
         MarkStatusChanged(replica);
         Sleep.KeepAwake(replica);
         MarkDirty(replica);
+        if (replica.Unrepairable.AwaitsScrub) { Scrubber.Recheck(replica.Shard); }
         // Campaigning may have been unblocked while a background job was creating the replica.
         if (!View.IsCampaignBlocked) { replica.AllowCampaigns(); }
     }

@@ -13,6 +13,9 @@ internal sealed partial class Replica
     /// <summary>The corruption that was found in the files in use, or null.</summary>
     public CorruptFileException? Damage { get; private set; }
 
+    /// <summary>The corruption that was found while the member had no peers, also before a restart.</summary>
+    public UnrepairableDamage Unrepairable { get; }
+
     /// <summary>True if the state is unusable. The replica serves and applies nothing, but still votes.</summary>
     public bool IsHalted { get; private set; }
 
@@ -63,8 +66,12 @@ internal sealed partial class Replica
         _consistencyCheck.EndHash();
     }
 
-    /// <inheritdoc cref="ReplicaReports.MarkUnrepairable"/>
-    public void MarkUnrepairable() => _reports.MarkUnrepairable();
+    /// <summary>Marks the replica as corrupt on a member that has no peer that could repair the replica.</summary>
+    public void MarkUnrepairable()
+    {
+        Unrepairable.Record();
+        _loop.MarkStatusChanged(this);
+    }
 
     /// <summary>Continues the counters of a damaged replica, so that late replies to it are not misread.</summary>
     public void InheritCounters(Replica damaged)
@@ -87,7 +94,11 @@ internal sealed partial class Replica
     }
 
     // Called when a snapshot has replaced the corrupt files.
-    private void ClearDamage() => (Damage, IsHalted, _reports.IsUnrepairable) = (null, false, false);
+    private void ClearDamage()
+    {
+        (Damage, IsHalted) = (null, false);
+        Unrepairable.Clear();
+    }
 
     private void TickRepair()
     {

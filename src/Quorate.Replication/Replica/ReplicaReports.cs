@@ -26,9 +26,6 @@ internal sealed class ReplicaReports(
     public bool HasUnreportedChanges => _reportedRole != (raft.Term, raft.Leader, raft.Role)
         || _reportedProgress != (raft.LastIndex, raft.DurableIndex, raft.Commit);
 
-    /// <summary>True if the files in use are damaged, and no peer could repair them.</summary>
-    public bool IsUnrepairable { get; set; }
-
     /// <summary>Logs the result of the recall, a check for lost votes and entries after a restart.</summary>
     public void ReportRecall()
     {
@@ -42,19 +39,12 @@ internal sealed class ReplicaReports(
                 + "log; if its data directory is an outdated copy, acknowledged writes may be lost\"");
     }
 
-    private bool IsDamaged => replica.Damage is not null || IsUnrepairable;
+    private bool IsDamaged => replica.Damage is not null || replica.Unrepairable.IsPresent;
 
     // Protocol front ends refuse some requests at once if there is no leader. During a transfer, those requests must
     // wait instead.
     private ReplicaId Leader =>
         loop.Config.Placement is { Limits.BalancesLeaders: true } ? raft.ExpectedLeader : raft.Leader;
-
-    /// <summary>Marks the replica as corrupt on a member that has no peer that could repair the replica.</summary>
-    public void MarkUnrepairable()
-    {
-        IsUnrepairable = true;
-        loop.MarkStatusChanged(replica);
-    }
 
     /// <summary>
     /// Returns the replica's status. The node polls often, so the object is cached until something changes.

@@ -106,21 +106,35 @@ public sealed class SafetyServerTests : IAsyncDisposable
         await Eventually.HoldsAsync(() => ExpectAsync("keyspace create orders", 0, ""));
         await ExpectAsync($"kv put key {new string('x', 20_000)} --keyspace orders", 0, "");
         await ExpectAsync("defrag --keyspace orders", 0, "");
-        await Eventually.TrueAsync(() => Values().Length > 0);
+        await ValueFiles.WaitUntilFlushedAsync(_servers.DirectoryOf("a"), shards: 1);
         await Eventually.HoldsAsync(() => ExpectAsync("cluster status", 0, "safe: a must keep running"));
         await server.StopAsync();
-        foreach (string path in Values())
+        FlipValues();
+
+        server = await _servers.Start("a").ReadyAsync();
+        await Eventually.HoldsAsync(ExpectCorruptionAsync);
+
+        // The member remembers its finding even without a scrub in the background, until the file is intact again.
+        await server.StopAsync();
+        server = await _servers.Start("a", (SettingKeys.ScrubBytesPerSecond, "0")).ReadyAsync();
+        await Eventually.HoldsAsync(ExpectCorruptionAsync);
+        await server.StopAsync();
+        FlipValues();
+        await _servers.Start("a", (SettingKeys.ScrubBytesPerSecond, "0")).ReadyAsync();
+        await Eventually.HoldsAsync(() => ExpectAsync("cluster status", 0, "safe: a must keep running"));
+
+        Task ExpectCorruptionAsync() =>
+            ExpectAsync("cluster status", 10, "critical: data is corrupt in 1 shard (orders)");
+
+        void FlipValues()
         {
-            byte[] bytes = await File.ReadAllBytesAsync(path, TestContext.Current.CancellationToken);
-            bytes[bytes.Length / 2] ^= 1;
-            await File.WriteAllBytesAsync(path, bytes, TestContext.Current.CancellationToken);
+            foreach (string path in ValueFiles.In(_servers.DirectoryOf("a")))
+            {
+                byte[] bytes = File.ReadAllBytes(path);
+                bytes[bytes.Length / 2] ^= 1;
+                File.WriteAllBytes(path, bytes);
+            }
         }
-
-        await _servers.Start("a").ReadyAsync();
-        await Eventually.HoldsAsync(
-            () => ExpectAsync("cluster status", 10, "critical: data is corrupt in 1 shard (orders)"));
-
-        string[] Values() => Directory.GetFiles(_servers.DirectoryOf("a"), "*.val", SearchOption.AllDirectories);
     }
 
     // Without a login, health learns neither the cluster nor the leader of an endpoint.
