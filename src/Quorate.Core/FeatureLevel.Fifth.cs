@@ -322,7 +322,7 @@ public static partial class FeatureLevel
 
     /// <summary>
     /// EXEC on a Redis Cluster port can run as a draft, either for a read-only user or after the keyspace was converted
-    /// to a sharded keyspace.
+    /// to a sharded keyspace. So can a command across slots, such as MSET.
     /// </summary>
     public const int RedisClusterPortDrafts = FifthRelease;
 

@@ -190,9 +190,26 @@ public sealed class OneOrderTests
         _node[3].Outcome = RequestOutcome.NoLeader;
         Assert.Equal($"{NoLeader} $1 0", await _client.DoTogether("FLUSHDB", "GET b"));
         var cluster = new RespClient(_keyspace, isCluster: true);
+        Assert.Equal($"{NoLeader} $1 0", await cluster.DoTogether("MSET a 1 b 1", "GET b"));
+
+        // During an upgrade, the shards of a cluster client's command run it independently.
+        _node.Level = FeatureLevel.RedisClusterPortDrafts - 1;
         await cluster.Session.TakeAsync(RespClient.Words("MSET a 1 b 1"));
         await cluster.Session.FinishAsync();
         Assert.True(cluster.Session.IsClosing);
+    }
+
+    [Fact]
+    public async Task A_cluster_client_reads_several_slots_at_one_moment()
+    {
+        await _client.DoTogether("MSET a 0 b 0", "GET a");
+        var other = new RespClient(_keyspace);
+        _node[3].BeforeRead = () =>
+        {
+            _node[3].BeforeRead = null;
+            Assert.True(other.DoTogether("SET b 1", "SET a 1").IsCompletedSuccessfully);
+        };
+        Assert.Equal("*2 $1 1 $1 1", await new RespClient(_keyspace, isCluster: true).Do("MGET b a"));
     }
 
     [Fact]

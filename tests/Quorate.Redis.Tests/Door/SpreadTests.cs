@@ -63,6 +63,7 @@ public sealed class SpreadTests
         Assert.Equal("+OK +QUEUED *1 *2 $2 99 $2 97", await client.DoTogether("MULTI", "JSON.MGET c a [0]", "EXEC"));
         Assert.Matches("^-ERR invalid JSON path", await client.Do("JSON.MGET a b ["));
         string keys = string.Join(' ', Enumerable.Range(0, 100));
+        _node.Level = FeatureLevel.RedisClusterPortDrafts - 1;
         Assert.Matches(
             "^-ERR the path is too long",
             await new RespClient(_keyspace, isCluster: true).Do($"JSON.MGET {keys} {large[..60_000]}"));

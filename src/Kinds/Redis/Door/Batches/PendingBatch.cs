@@ -25,6 +25,7 @@ internal sealed class PendingBatch(RedisSession session)
     private bool _callsUnloadedScript; // Whether only EVAL has sent a script of the batch, so that a shard may lack it.
     private bool _hasUnnotedScripts; // Whether the keyspace was unsharded when a script was added.
     private bool _hasBudgetedReads;
+    private bool _isClusterDraft; // Whether it is a cluster client's command across slots, which runs by itself.
     private bool _wakesClients; // Whether it pushes to a key for which a client of this member waits.
     private (int All, int Consecutive) _riding; // Reads among the batch's writes.
 
@@ -96,6 +97,8 @@ internal sealed class PendingBatch(RedisSession session)
             return true;
         }
 
+        if (_isClusterDraft || CrossSlotRunner.DraftsAtClusterPort(session, spec, words)) { return false; }
+
         // The node refuses a batch as a whole, and deletions and reads must not fail with a write that takes space.
         if (IsWriting && _keyspace.IsShortOfSpace && spec != _specs[^1]) { return false; }
         RedisBudgets budgets = _keyspace.Budgets;
@@ -150,6 +153,7 @@ internal sealed class PendingBatch(RedisSession session)
         }
 
         _hasBudgetedReads |= spec.RidesUnderBudget;
+        _isClusterDraft = CrossSlotRunner.DraftsAtClusterPort(session, spec, words);
         _wakesClients = _wakesClients || (_keyspace.Blocked.HasAny && IsPush(spec) && HasWaiters(spec, words));
         ReturnsData = ReturnsData || ReplyLimit.Concerns(spec, words);
         IsPolling = spec.IsPoll
@@ -281,6 +285,7 @@ internal sealed class PendingBatch(RedisSession session)
         if (_specs.Capacity > session.Output.Client.KeptBytes / sizeof(long)) { _specs.Capacity = 0; }
         (_riding, ReturnsData, _hasBudgetedReads, HasBlockingPops) = (default, false, false, false);
         (IsBrief, IsPolling, HasScripts, _hasUnnotedScripts, _wakesClients) = (true, false, false, false, false);
+        _isClusterDraft = false;
     }
 
     /// <summary>Forgets what <see cref="Clear"/> keeps from one step to the next.</summary>

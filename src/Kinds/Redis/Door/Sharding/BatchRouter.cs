@@ -30,7 +30,9 @@ internal sealed class BatchRouter(RedisSession session)
         shard = first.Shard;
 
         // A cluster client's transaction follows other commands only if they were collected before a conversion.
-        if (!session.IsCluster || first.IsTransaction || session.Batch.HasTransactions)
+        // Its command across slots is always alone in its batch.
+        if (!session.IsCluster || first.IsTransaction || session.Batch.HasTransactions
+            || first.Route == Route.CrossSlot)
         {
             return isOneStep ? first.Route : Route.InOrder;
         }
@@ -103,7 +105,7 @@ internal sealed class BatchRouter(RedisSession session)
     {
         if (session.Keyspace.BusyKeys.ArePoppedBy(spec, words) && !session.IsCluster) { return Route.CrossSlot; }
         if (slot >= 0) { return LeavesSlot(spec, words) ? Route.CrossSlot : Route.OneShard; }
-        if (!CrossSlotRunner.Drafts(session))
+        if (!CrossSlotRunner.Drafts(session) && !CrossSlotRunner.DraftsAtClusterPort(session, spec, words))
         {
             bool isWhole = spec.Spread == SpreadForm.Whole && WaitTime.Of(spec, words) is null;
             return isWhole && CrossSlotRunner.IsAllowed(session) ? Route.EarlierCrossSlot : Route.Scatter;

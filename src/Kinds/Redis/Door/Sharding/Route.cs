@@ -17,7 +17,7 @@ internal enum Route : byte
 
     /// <summary>
     /// Each shard runs its part, and <see cref="ScatteredBatch"/> merges the replies. This is not atomic. Examples:
-    /// <c>SCAN</c>, and a cluster client's <c>MGET a b</c>.
+    /// <c>SCAN</c>, and a cluster client's pipeline.
     /// </summary>
     Scatter,
 

@@ -31,6 +31,12 @@ internal sealed class CrossSlotRunner(RedisSession session)
     public static bool Drafts(RedisSession session) =>
         !session.IsCluster && session.Keyspace.Node.Level >= FeatureLevel.CrossSlotEffects;
 
+    /// <summary>True for a cluster client's command across slots that does not get CROSSSLOT, such as MSET.</summary>
+    public static bool DraftsAtClusterPort(RedisSession session, CommandSpec spec, Arguments words) =>
+        session.IsCluster && spec.Spread is SpreadForm.Sum or SpreadForm.Join or SpreadForm.Same
+        && session.Keyspace.Node.Level >= FeatureLevel.RedisClusterPortDrafts
+        && CommandSlot.Of(spec, words) == CommandSlot.Several;
+
     /// <summary>
     /// Waits until the participants of the last transaction have applied it. The session's next commands would
     /// otherwise meet its locks, or overtake the blocked clients that it wakes.

@@ -48,7 +48,7 @@ internal static class SpreadForms
         ["dbsize"] = SpreadForm.Sum,
         ["cluster|countkeysinslot"] = SpreadForm.Sum, // Alone, the door asks the group that has the slot.
         ["cluster|getkeysinslot"] = SpreadForm.Join,
-        ["mget"] = SpreadForm.Join, // For cluster clients. Ordinary clients take Route.CrossSlot; see BatchRouter.
+        ["mget"] = SpreadForm.Join, // During an upgrade. Otherwise it takes Route.CrossSlot; see BatchRouter.
         ["json.mget"] = SpreadForm.Join,
         ["keys"] = SpreadForm.Join,
         ["mset"] = SpreadForm.Same,
