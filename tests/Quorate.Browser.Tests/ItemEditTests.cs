@@ -62,6 +62,18 @@ public sealed class ItemEditTests(Site site, OneMember member) : IClassFixture<O
         await Expect(page.GetByText("Deleted the item.")).ToBeVisibleAsync();
         await ExpectItemAsync(null);
 
+        // No condition stops this deletion, because the attribute is added after the page's last read.
+        await CreateItemAsync(page);
+        await page.PushAsync("Delete");
+        await page.RouteAsync("**/api/**/write", async route =>
+        {
+            await SetAsync(""" "late":{"Value":{"S":"just added"}} """);
+            await route.ContinueAsync();
+        }, new() { Times = 1 });
+        await page.PushAsync("Delete item");
+        await Expect(alert).ToContainTextAsync("just added");
+        await ExpectItemAsync(null);
+
         await page.Named(AriaRole.Link, "All tables").ClickAsync();
         await Expect(page.Locator("tbody td"))
             .ToHaveTextAsync(["things", "id (B)", "n (N)", "2", "0", "0 B", "ACTIVE"]);

@@ -26,8 +26,8 @@ internal sealed class TableSizes(TableKeyspace keyspace)
 
     private long Now => keyspace.Scheduler.CoarseMilliseconds;
 
-    /// <summary>Returns the size of a table or of one of its indexes, without unavailable shards.</summary>
-    public async Task<(long Count, long Bytes)> MeasureAsync(TableDefinition table, long indexId = 0)
+    /// <summary>Returns the size of a table or of one of its indexes; null if a shard is unavailable.</summary>
+    public async Task<(long Count, long Bytes)?> MeasureAsync(TableDefinition table, long indexId = 0)
     {
         Keyspace map = keyspace.Require();
         (ShardId, long) key = (map.Shard, indexId == 0 ? table.Id : indexId);
@@ -38,7 +38,7 @@ internal sealed class TableSizes(TableKeyspace keyspace)
         Tally[] tallies = map.HasSites
             ? [.. keyspace.Sites.Heard(map).Where(site => !map.SiteOf(site)!.IsCatchingUp).Take(1).Select(TallyOf)]
             : [.. map.Shards.Select(TallyOf)];
-        Known known = await CountAsync(tallies, AwaitedPages).ConfigureAwait(false);
+        if (await CountAsync(tallies, AwaitedPages).ConfigureAwait(false) is not { } known) { return null; }
         if (old is not null && _large.TryRemove(new(key, old)) && known.IsRunning && Now - old.Until < KeptMilliseconds
             && old.Size.Count > known.Size.Count)
         {
@@ -60,19 +60,21 @@ internal sealed class TableSizes(TableKeyspace keyspace)
 
     private async Task FinishAsync((ShardId, long) key, Tally[] tallies)
     {
-        Task<Known> counting = CountAsync(tallies, int.MaxValue);
+        Task<Known?> counting = CountAsync(tallies, int.MaxValue);
         await ((Task)counting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (counting.IsCompletedSuccessfully) { _large[key] = await counting.ConfigureAwait(false); }
+        if (counting.IsCompletedSuccessfully && await counting.ConfigureAwait(false) is { } known)
+        {
+            _large[key] = known;
+        }
         else { _large.TryRemove(key, out _); }
     }
 
-    private async Task<Known> CountAsync(Tally[] tallies, int maxPages)
+    // Returns null if a shard is missing from the count.
+    private async Task<Known?> CountAsync(Tally[] tallies, int maxPages)
     {
         await Task.WhenAll(tallies.Select(one => one.AdvanceAsync(keyspace, maxPages))).ConfigureAwait(false);
+        if (tallies.Length == 0 || tallies.Any(static tally => tally.HasFailed)) { return null; }
         long pages = tallies.Sum(static tally => (long)tally.Pages - 1);
-
-        // A count that lacks a shard is soon repeated.
-        if (tallies.Any(static tally => tally.HasFailed)) { pages = Math.Min(pages, AwaitedPages); }
         return new(
             (tallies.Sum(static tally => tally.Size.Count), tallies.Sum(static tally => tally.Size.Bytes)),
             tallies.All(static tally => tally.IsDone) ? Now + (pages * ReusedMillisecondsPerPage) : long.MaxValue);

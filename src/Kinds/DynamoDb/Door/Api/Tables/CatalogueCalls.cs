@@ -51,10 +51,14 @@ internal static class CatalogueCalls
         Dictionary<long, (long, long)> sizes = [];
         try
         {
-            sizes[table.Id] = await call.Keyspace.Sizes.MeasureAsync(table).ConfigureAwait(false);
-            foreach (IndexDefinition index in table.Indexes)
+            foreach (long indexId in table.Indexes.Select(static index => index.Id).Prepend(0))
             {
-                sizes[index.Id] = await call.Keyspace.Sizes.MeasureAsync(table, index.Id).ConfigureAwait(false);
+                if (await call.Keyspace.Sizes.MeasureAsync(table, indexId).ConfigureAwait(false) is not { } size)
+                {
+                    break;
+                }
+
+                sizes[indexId == 0 ? table.Id : indexId] = size;
             }
         }
         catch (DynamoDbException error) when (error.Outcome is not null)

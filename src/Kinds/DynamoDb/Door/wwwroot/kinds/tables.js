@@ -124,8 +124,8 @@ function Definition({ store, table }) {
       "Partition key": partition,
       "Sort key": sort,
       Status: table.TableStatus !== "ACTIVE" && table.TableStatus,
-      "Approximate size":
-        `${count(table.ItemCount)} ${table.ItemCount === 1 ? "item" : "items"}, ${size(table.TableSizeBytes)}`,
+      "Approximate size": table.ItemCount === undefined ? "unknown, because a shard is unavailable"
+        : `${count(table.ItemCount)} ${table.ItemCount === 1 ? "item" : "items"}, ${size(table.TableSizeBytes)}`,
       Indexes: indexesOf(table).map(describe).join(", "),
       Stream: table.StreamSpecification?.StreamViewType,
     }} />

@@ -127,8 +127,12 @@ function Deletion({ store, item, done, cancel, children }) {
     // No condition can say that an item has no further attribute, so it is read once more.
     if (canonical(await readItem(store, item)) !== canonical(item)) throw new Error(changedMeanwhile);
     const Expected = expected(item, Object.keys(item).slice(0, MaxConditions));
-    await store.write("DeleteItem", { TableName: store.table, Key: keyOf(item, store.keys), Expected })
-      .catch(explain(changedMeanwhile));
+    const request = { TableName: store.table, Key: keyOf(item, store.keys), Expected, ReturnValues: "ALL_OLD" };
+    const { Attributes } = (await store.write("DeleteItem", request).catch(explain(changedMeanwhile))).response;
+    if (canonical(Attributes) !== canonical(item)) {
+      throw new Error("The item was deleted, but another client had changed it at that moment. "
+        + `Its last value was: ${JSON.stringify(Attributes)}`);
+    }
   };
   return html`<${Form} label="Delete item" action="Delete item" send=${send} done=${() => done("Deleted the item.")}
     cancel=${cancel}><p class="bad">This deletes the item permanently.</p>${children}<//>`;
