@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
+using Quorate.Core;
 
 namespace Quorate.Doors.Dashboard;
 
@@ -56,7 +57,8 @@ internal static class RequestBody
     public static DashboardLogin? Login(string? header)
     {
         byte[] bytes = new byte[header?.Length ?? 0];
-        if (!Convert.TryFromBase64String(header ?? "", bytes, out int length)) { return null; }
+        string encoded = Base64Text.ClearUnusedBits(header ?? "");
+        if (!Convert.TryFromBase64String(encoded, bytes, out int length)) { return null; }
         string text = Encoding.UTF8.GetString(bytes, 0, length);
         int colon = text.IndexOf(':', StringComparison.Ordinal);
         return colon < 0 ? null : new DashboardLogin(text[..colon], text[(colon + 1)..]);

@@ -36,7 +36,8 @@ internal static class ProtocolLogin
         name = password = default;
         if (token?.StartsWith(Scheme, StringComparison.Ordinal) != true) { return false; }
         byte[] bytes = new byte[token.Length];
-        if (!Convert.TryFromBase64Chars(token.AsSpan(Scheme.Length), bytes, out int length)) { return false; }
+        string encoded = Base64Text.ClearUnusedBits(token[Scheme.Length..]);
+        if (!Convert.TryFromBase64String(encoded, bytes, out int length)) { return false; }
         ReadOnlySpan<byte> login = bytes.AsSpan(0, length);
         int colon = login.IndexOf((byte)':');
         if (colon < 0) { return false; }

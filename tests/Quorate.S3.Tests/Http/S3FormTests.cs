@@ -1,6 +1,7 @@
 using System.Text;
 using Quorate.Doors.AccessKeys;
 using Quorate.Fixtures;
+using Quorate.S3.Door.Forms;
 using Quorate.S3.Machine.Index;
 using Xunit;
 using static Quorate.Fixtures.PipedDoor;
@@ -37,6 +38,11 @@ public sealed class S3FormTests
         Assert.Equal("303", Code(response));
         Assert.Contains("Location: http://localhost/done?x=1&bucket=box&key=a%20b&etag=%22d41d8cd9", response);
     }
+
+    // The policy has an expiration and no conditions. Its Base64 would end in "0=" if the unused bits were zero.
+    [Fact]
+    public void A_policy_may_have_unused_bits_as_in_earlier_releases() => Assert.Null(Record.Exception(
+        static () => FormPolicy.Parse("eyJleHBpcmF0aW9uIjoiMjAzMC0wMS0wMVQwMDowMDowMFoiLCJjb25kaXRpb25zIjpbXX1=")));
 
     [Theory]
     [InlineData("DATA", "DATA5", "204")]

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Quorate.Core;
 using Quorate.Doors.Http1;
 using Quorate.S3.Door.Api.Xml;
 
@@ -42,7 +43,8 @@ internal sealed class FormPolicy
         try
         {
             var options = new JsonDocumentOptions { AllowTrailingCommas = true }; // The examples of AWS have them.
-            using var document = JsonDocument.Parse(Convert.FromBase64String(base64), options);
+            byte[] json = Convert.FromBase64String(Base64Text.ClearUnusedBits(base64));
+            using var document = JsonDocument.Parse(json, options);
             return new FormPolicy(document.RootElement);
         }
         catch (Exception e) when (
