@@ -200,6 +200,22 @@ public sealed class OneOrderTests
     }
 
     [Fact]
+    public async Task A_cluster_clients_pipeline_shares_commits_and_still_refuses_other_commands_across_slots()
+    {
+        var cluster = new RespClient(_keyspace, isCluster: true);
+        string[] writes = [.. Enumerable.Range(0, 50).SelectMany(static i => new[] { $"MSET a {i} b {i}", "INCR c" })];
+        int before = _node[3].Proposals;
+        Assert.EndsWith("+OK :50", await cluster.DoTogether(writes), StringComparison.Ordinal);
+        Assert.InRange(_node[3].Proposals - before, 1, 5);
+
+        Assert.Matches(
+            @"^\+OK -CROSSSLOT .* \+OK -CROSSSLOT a script .* \*2 \$1 3 \$1 4$",
+            await cluster.DoTogether(
+                "MSET a 1 b 2", "RENAME a b", "MSET a 3 b 4", "EVAL return(redis.call('del',ARGV[1])) 1 a b",
+                "MGET a b"));
+    }
+
+    [Fact]
     public async Task A_cluster_client_reads_several_slots_at_one_moment()
     {
         await _client.DoTogether("MSET a 0 b 0", "GET a");

@@ -50,7 +50,7 @@ public sealed class RouteTests
     [InlineData("", "MGET a b", "CrossSlot")]
     [InlineData("", "MSET a 1 b 2", "CrossSlot")]
     [InlineData("", "MSET {a}1 1 {a}2 2|SET b 1", "Scatter")]
-    [InlineData("", "SET a 1|SET b 1|DEL a b|DEL c d|SET a 2|SET b 2", "Scatter|CrossSlot|CrossSlot|Scatter")]
+    [InlineData("", "SET a 1|SET b 1|DEL a b|DEL c d|SET a 2|SET b 2", "InOrder")]
     [InlineData("CLUSTER SLOTS", "EXISTS a b", "CrossSlot")]
     [InlineData("", "RENAME a b", "Scatter")] // It gets CROSSSLOT there.
     [InlineData("CLUSTER SLOTS", "GET b", "OneShard")]

@@ -25,7 +25,6 @@ internal sealed class PendingBatch(RedisSession session)
     private bool _callsUnloadedScript; // Whether only EVAL has sent a script of the batch, so that a shard may lack it.
     private bool _hasUnnotedScripts; // Whether the keyspace was unsharded when a script was added.
     private bool _hasBudgetedReads;
-    private bool _isClusterDraft; // Whether it is a cluster client's command across slots, which runs by itself.
     private bool _wakesClients; // Whether it pushes to a key for which a client of this member waits.
     private (int All, int Consecutive) _riding; // Reads among the batch's writes.
 
@@ -60,6 +59,9 @@ internal sealed class PendingBatch(RedisSession session)
 
     /// <summary>True if the batch has a <see cref="PipelinedTransaction"/>.</summary>
     public bool HasTransactions { get; private set; }
+
+    /// <summary>True if the batch has a command for which <see cref="CrossSlotRunner.DraftsAtClusterPort"/>.</summary>
+    public bool HasClusterDrafts { get; private set; }
 
     /// <summary>True if the batch has the first attempt of a blocking pop among its commands.</summary>
     public bool HasBlockingPops { get; private set; }
@@ -96,8 +98,6 @@ internal sealed class PendingBatch(RedisSession session)
             Add(spec, words, isWriting: !isRead);
             return true;
         }
-
-        if (_isClusterDraft || CrossSlotRunner.DraftsAtClusterPort(session, spec, words)) { return false; }
 
         // The node refuses a batch as a whole, and deletions and reads must not fail with a write that takes space.
         if (IsWriting && _keyspace.IsShortOfSpace && spec != _specs[^1]) { return false; }
@@ -153,7 +153,7 @@ internal sealed class PendingBatch(RedisSession session)
         }
 
         _hasBudgetedReads |= spec.RidesUnderBudget;
-        _isClusterDraft = CrossSlotRunner.DraftsAtClusterPort(session, spec, words);
+        HasClusterDrafts = HasClusterDrafts || CrossSlotRunner.DraftsAtClusterPort(session, spec, words);
         _wakesClients = _wakesClients || (_keyspace.Blocked.HasAny && IsPush(spec) && HasWaiters(spec, words));
         ReturnsData = ReturnsData || ReplyLimit.Concerns(spec, words);
         IsPolling = spec.IsPoll
@@ -285,7 +285,7 @@ internal sealed class PendingBatch(RedisSession session)
         if (_specs.Capacity > session.Output.Client.KeptBytes / sizeof(long)) { _specs.Capacity = 0; }
         (_riding, ReturnsData, _hasBudgetedReads, HasBlockingPops) = (default, false, false, false);
         (IsBrief, IsPolling, HasScripts, _hasUnnotedScripts, _wakesClients) = (true, false, false, false, false);
-        _isClusterDraft = false;
+        HasClusterDrafts = false;
     }
 
     /// <summary>Forgets what <see cref="Clear"/> keeps from one step to the next.</summary>

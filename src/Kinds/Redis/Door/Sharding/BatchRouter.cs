@@ -30,9 +30,8 @@ internal sealed class BatchRouter(RedisSession session)
         shard = first.Shard;
 
         // A cluster client's transaction follows other commands only if they were collected before a conversion.
-        // Its command across slots is always alone in its batch.
         if (!session.IsCluster || first.IsTransaction || session.Batch.HasTransactions
-            || first.Route == Route.CrossSlot)
+            || session.Batch.HasClusterDrafts)
         {
             return isOneStep ? first.Route : Route.InOrder;
         }
@@ -93,8 +92,16 @@ internal sealed class BatchRouter(RedisSession session)
             route = RouteOf(spec, words, slot);
         }
 
-        return new(spec, route, keyspace.GroupOf(Math.Max(0, slot)), count, offset - begin);
+        bool mayDraft = session.IsCluster
+            ? count == 1 && MayDraftAtClusterPort(spec, route)
+            : count > 1 || !spec.Keys.IsEmpty || spec.HasAny(CommandTraits.Publishes);
+        return new(spec, route, keyspace.GroupOf(Math.Max(0, slot)), count, offset - begin, mayDraft);
     }
+
+    // A draft would let a script or a command leave its slot, where the client must get CROSSSLOT.
+    private static bool MayDraftAtClusterPort(CommandSpec spec, Route route) =>
+        route is Route.OneShard or Route.CrossSlot && !spec.Keys.IsEmpty
+        && !spec.HasAny(CommandTraits.Scripting | CommandTraits.Publishes);
 
     private int SlotInTransaction(CommandSpec spec, Arguments words) =>
         (spec.Keys.IsEmpty && spec.Spread != SpreadForm.Whole) || LeavesSlot(spec, words)

@@ -21,7 +21,7 @@ internal sealed class InOrderRoute(RedisSession session, ReplyWriter reply)
         BatchRunner runner = session.Runner;
 
         // During an upgrade, the shards of a draft report their keyspace events independently of each other.
-        bool mayDraft = CrossSlotRunner.Drafts(session)
+        bool mayDraft = (CrossSlotRunner.Drafts(session) || _batch.HasClusterDrafts)
             && (_keyspace.Messages.IsOn || !_batch.IsWriting || !_keyspace.ReportsWrites());
         var plan = new PipelinePlan(
             runner.Router.Divide(keyspace, _batch.Commands), mayDraft ? _keyspace.Budgets.DraftedCommands : 0);

@@ -9,13 +9,12 @@ namespace Quorate.Redis.Door;
 /// <param name="Shard">The shard of <see cref="Route.OneShard"/>.</param>
 /// <param name="Count">The number of its commands.</param>
 /// <param name="Bytes">Their size.</param>
-internal readonly record struct PipelineUnit(CommandSpec Spec, Route Route, KeyspaceGroup Shard, int Count, int Bytes)
+/// <param name="MayDraft">True if it may share a draft with its neighbours.</param>
+internal readonly record struct PipelineUnit(
+    CommandSpec Spec, Route Route, KeyspaceGroup Shard, int Count, int Bytes, bool MayDraft)
 {
     /// <summary>True for a transaction.</summary>
     public bool IsTransaction => Count > 1;
-
-    /// <summary>True if it may share a draft with its neighbours.</summary>
-    public bool MayDraft => IsTransaction || !Spec.Keys.IsEmpty || Spec.HasAny(CommandTraits.Publishes);
 
     /// <summary>True if one request can run this unit and a later one in their order.</summary>
     public bool SharesStepWith(in PipelineUnit later) => Route == Route.OneShard
