@@ -29,6 +29,8 @@ public sealed class TableSizeTests
             }
 
             Assert.Equal(Count, (int?)(await DescribeAsync())["ItemCount"]);
+            JsonNode updated = await client.DemandAsync("UpdateTable", $"{{{Table},'DeletionProtectionEnabled':true}}");
+            Assert.Equal(Count, (int?)updated["TableDescription"]!["ItemCount"]);
 
             failing.Kill();
             JsonNode partial = await DescribeAsync();

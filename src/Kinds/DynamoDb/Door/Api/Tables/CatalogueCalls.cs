@@ -30,8 +30,14 @@ internal static class CatalogueCalls
         string name = new Parameters(call.Request).TableName();
         call.RequireSee(name);
         TableDefinition table = await call.FreshTableAsync(name).ConfigureAwait(false);
+        await WriteWithSizesAsync(call, table, "Table").ConfigureAwait(false);
+    }
+
+    /// <summary>Writes a table's description with its item counts and sizes.</summary>
+    public static async ValueTask WriteWithSizesAsync(TableCall call, TableDefinition table, string property)
+    {
         var sizes = table.Status == TableStatus.Creating ? null : await MeasureAsync(call, table).ConfigureAwait(false);
-        new TableDescription(call, table, sizes).Write("Table");
+        new TableDescription(call, table, sizes).Write(property);
     }
 
     /// <summary>Serves DeleteTable.</summary>

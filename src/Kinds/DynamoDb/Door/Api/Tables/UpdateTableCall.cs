@@ -43,7 +43,7 @@ internal static class UpdateTableCall
             Billing.CheckIndexes(table);
             return Capacity.Prune(table);
         }).ConfigureAwait(false);
-        new TableDescription(call, changed).Write("TableDescription");
+        await CatalogueCalls.WriteWithSizesAsync(call, changed, "TableDescription").ConfigureAwait(false);
     }
 
     private static void CheckActions(Parameters request, Parameters[] updates)
