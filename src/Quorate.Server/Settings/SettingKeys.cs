@@ -326,7 +326,7 @@ internal static class SettingKeys
     public static readonly SettingKey ScrubBytesPerSecond = new(
         "scrub-bytes-per-second", "size", "4MiB",
         "The rate per second at which tables are read and verified in the background. A table is verified again an "
-        + "hour after its last check. 0 disables scrubbing.")
+        + "hour after its last check. 0 disables this, but a member still verifies a shard that it suspects.")
     {
         Range = ("0", "1TiB"),
     };
