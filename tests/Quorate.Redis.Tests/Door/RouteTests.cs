@@ -67,6 +67,22 @@ public sealed class RouteTests
         Assert.Equal(routes, RoutesOf(client, pipeline));
     }
 
+    [Fact]
+    public async Task A_command_of_another_master_never_joins_the_draft_of_its_neighbours()
+    {
+        var client = new RespClient(_keyspace, isCluster: true);
+        await client.Do("CLUSTER SLOTS");
+        _node[3].HasLeader = false;
+        foreach (Arguments words in "MSET b 1 c 1|SET a 1|SET b 2".Split('|').Select(RespClient.Words))
+        {
+            Assert.True(client.Session.Batch.TryAdd(CommandTable.Resolve(words)!, words, isRead: false));
+        }
+
+        RedisSession session = client.Session;
+        List<PipelineUnit> units = session.Runner.Router.Divide(_keyspace.Sharded!, session.Batch.Commands);
+        Assert.Equal([true, false, true], units.Select(static unit => unit.MayDraft));
+    }
+
     [Theory]
     [InlineData("MSET a 1 b 2", "CrossSlot")]
     [InlineData("DEL a b", "CrossSlot")]

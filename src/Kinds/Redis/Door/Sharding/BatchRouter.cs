@@ -92,16 +92,19 @@ internal sealed class BatchRouter(RedisSession session)
             route = RouteOf(spec, words, slot);
         }
 
+        KeyspaceGroup shard = keyspace.GroupOf(Math.Max(0, slot));
         bool mayDraft = session.IsCluster
-            ? count == 1 && MayDraftAtClusterPort(spec, route)
+            ? count == 1 && MayDraftAtClusterPort(spec, route, shard)
             : count > 1 || !spec.Keys.IsEmpty || spec.HasAny(CommandTraits.Publishes);
-        return new(spec, route, keyspace.GroupOf(Math.Max(0, slot)), count, offset - begin, mayDraft);
+        return new(spec, route, shard, count, offset - begin, mayDraft);
     }
 
-    // A draft would let a script or a command leave its slot, where the client must get CROSSSLOT.
-    private static bool MayDraftAtClusterPort(CommandSpec spec, Route route) =>
-        route is Route.OneShard or Route.CrossSlot && !spec.Keys.IsEmpty
-        && !spec.HasAny(CommandTraits.Scripting | CommandTraits.Publishes);
+    // A draft would let a script or a command leave its slot, where the client must get CROSSSLOT. A command that must
+    // get MOVED would run, and overtake the earlier commands for its key, which the client has yet to send again.
+    private bool MayDraftAtClusterPort(CommandSpec spec, Route route, in KeyspaceGroup shard) =>
+        session.Batch.HasClusterDrafts && !spec.Keys.IsEmpty
+        && !spec.HasAny(CommandTraits.Scripting | CommandTraits.Publishes)
+        && (route == Route.CrossSlot || (route == Route.OneShard && (!session.Map!.IsFollowed || IsMaster(shard))));
 
     private int SlotInTransaction(CommandSpec spec, Arguments words) =>
         (spec.Keys.IsEmpty && spec.Spread != SpreadForm.Whole) || LeavesSlot(spec, words)
