@@ -97,12 +97,7 @@ internal sealed class Scrubber(ShardLoop loop)
             return true;
         }
 
-        if (replica.Unrepairable.AwaitsScrub && replica.ScrubDamage == _damageAtBegin)
-        {
-            replica.Unrepairable.Clear();
-            loop.MarkStatusChanged(replica);
-        }
-
+        if (replica.Unrepairable.AwaitsScrub && replica.ScrubDamage == _damageAtBegin) { replica.Unrepairable.Clear(); }
         return false;
     }
 
@@ -130,7 +125,7 @@ internal sealed class Scrubber(ShardLoop loop)
         if (failure is not CorruptFileException damage) { return; }
         if (!loop.View.HasPeers)
         {
-            replica.MarkUnrepairable();
+            replica.Unrepairable.Record();
             return;
         }
 

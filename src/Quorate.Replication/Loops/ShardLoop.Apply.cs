@@ -15,7 +15,7 @@ public sealed partial class ShardLoop
     {
         if (Find(shard) is not { IsBlank: false } replica || !replica.Uses(damage.FilePath)) { return; }
         if (View.HasPeers) { MarkDamaged(replica, damage, canContinue: true); }
-        else { replica.MarkUnrepairable(); }
+        else { replica.Unrepairable.Record(); }
     }
 
     /// <summary>

@@ -73,7 +73,7 @@ internal sealed class EngineJobs(ShardLoop loop, Replica replica)
             return;
         }
 
-        replica.MarkUnrepairable();
+        replica.Unrepairable.Record();
         if (!isFileExcluded)
         {
             _compactionResumeTick = loop.Now + ((long)CompactionPauseTimeouts * loop.Config.Raft.ElectionTicks);

@@ -356,8 +356,8 @@ internal sealed partial class Replica
         (_engine, _generation) = _snapshots.TakeReceived(snapshot.Position);
         old.Dispose();
         _snapshots.DeleteGeneration(oldGeneration);
-        IsBlank = false;
-        ClearDamage();
+        (IsBlank, Damage, IsHalted) = (false, null, false); // The snapshot replaces any corrupt files.
+        Unrepairable.Clear();
 
         if (_committed.Count > 0) { Probes.SnapshotOverLog.Hit(); }
         _committed.Clear();

@@ -66,13 +66,6 @@ internal sealed partial class Replica
         _consistencyCheck.EndHash();
     }
 
-    /// <summary>Marks the replica as corrupt on a member that has no peer that could repair the replica.</summary>
-    public void MarkUnrepairable()
-    {
-        Unrepairable.Record();
-        _loop.MarkStatusChanged(this);
-    }
-
     /// <summary>Continues the counters of a damaged replica, so that late replies to it are not misread.</summary>
     public void InheritCounters(Replica damaged)
     {
@@ -91,13 +84,6 @@ internal sealed partial class Replica
     {
         _proposals.ContinueAfter(used.Requests!);
         _reads.ContinueAfter(used.Context);
-    }
-
-    // Called when a snapshot has replaced the corrupt files.
-    private void ClearDamage()
-    {
-        (Damage, IsHalted) = (null, false);
-        Unrepairable.Clear();
     }
 
     private void TickRepair()

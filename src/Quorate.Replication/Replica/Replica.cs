@@ -87,7 +87,7 @@ internal sealed partial class Replica
         _cluster = _machine as IClusterMachine;
         Volume = _machine is IVolumeMachine volume ? new(loop, this, volume) : null;
         Volume?.CreateDirectory();
-        Unrepairable = new(Files, Directory);
+        Unrepairable = new(loop, this);
         _quarantine = new(loop, this);
         _quarantine.Open();
         RepairMark? mark = _quarantine.Marker;
