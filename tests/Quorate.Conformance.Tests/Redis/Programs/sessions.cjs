@@ -1,7 +1,8 @@
 // connect-redis: a web server that counts visits in sessions, and visitors who know how often they were there. Prints a line for each visit.
 const http = require("http");
 const session = require("express-session");
-const { RedisStore } = require("connect-redis");
+// The package exports only an ES module, and "import" does not search NODE_PATH.
+const { RedisStore } = require(`${process.env.NODE_PATH}/connect-redis/dist/connect-redis.js`);
 const { createClient } = require("redis");
 
 const client = createClient({ url: process.env.NODES });
