@@ -154,6 +154,23 @@ public class StorageUpkeepTests
         Assert.Equal((0, 0), cluster.StateOf(body));
     }
 
+    // A recovery can take the cluster's map back to a time before the volume had its id.
+    [Fact]
+    public void Trash_of_an_unknown_volume_stays_only_until_a_current_map_can_be_read()
+    {
+        using var cluster = new UpkeepCluster();
+        StoredBody body = cluster.Put(null);
+        cluster.Commit("key", body with { Chunks = [body.Chunks[0] with { Volume = cluster.Node.Keyspaces.Next }] });
+        cluster.Index.Delete("key");
+        cluster.Index.Pass(IndexHarness.Grace);
+        cluster.HasLedgerState = false; // No shard but the index can be read.
+        cluster.Pass(10);
+        Assert.Equal([body.Id], cluster.Index.Trash);
+        cluster.HasLedgerState = true;
+        cluster.Pass(10);
+        Assert.Empty(cluster.Index.Trash);
+    }
+
     [Theory]
     [InlineData(true, false, 0)]
     [InlineData(false, true, 0)]

@@ -112,11 +112,21 @@ internal sealed class Collector : IShardJob
         return level == SpaceLevel.Scarce || _context.Now - _lowSince >= HoldTime;
     }
 
+    private bool HasVolume(ShardId volume) => _context.Node.Keyspaces.Find(_index)?.VolumeOf(volume) is not null;
+
+    // The index can name a volume before this member has applied its creation, so only a current map can tell.
+    private async Task<bool> IsGoneAsync(ShardId volume, CancellationToken stop)
+    {
+        INodeClient node = _context.Node;
+        ReadResult read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+        using IReadView? map = read.View;
+        return map is not null && !HasVolume(volume);
+    }
+
     private async Task<bool> TryDropAsync(ShardId volume, IEnumerable<ChunkId> ids, CancellationToken stop)
     {
         // After a recovery, a body can name a shard that now belongs to another keyspace or to none.
-        KeyspaceList keyspaces = _context.Node.Keyspaces;
-        if (keyspaces.Find(_index)?.VolumeOf(volume) is null) { return volume.Value < keyspaces.Next.Value; }
+        if (!HasVolume(volume)) { return await IsGoneAsync(volume, stop).ConfigureAwait(false); }
         if (_context.Now < _retryAt.GetValueOrDefault(volume)) { return false; }
         if (!(await _context.Volumes.DropAsync(volume, ids, stop).ConfigureAwait(false)).IsDone)
         {
