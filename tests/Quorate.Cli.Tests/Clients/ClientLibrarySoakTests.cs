@@ -38,10 +38,15 @@ public sealed class ClientLibrarySoakTests(ITestOutputHelper output)
         ClientLibrary.Run(library.Project, "rm", "-r", "node_modules", "package-lock.json");
         File.WriteAllText(Path.Combine(library.Project, "package.json"), """{"private":true,"type":"module"}""");
 
-        File.WriteAllText(Path.Combine(library.Project, "pnpm-workspace.yaml"), "allowBuilds:\n  quorate: true\n");
+        // pnpm builds a package from git only if the project allows that very commit.
+        string url = CommitClients(library);
+        string commit = ClientLibrary.Run(new Uri(url["git+".Length..]).LocalPath, "git", "rev-parse", "HEAD").Trim();
+        File.WriteAllText(
+            Path.Combine(library.Project, "pnpm-workspace.yaml"),
+            $"allowBuilds:\n  \"quorate@{url}#{commit}&path:/clients/typescript\": true\n");
         ClientLibrary.Run(
             library.Project, $"PATH={Managers}/bin:{Environment.GetEnvironmentVariable("PATH")}", "pnpm", "add",
-            "--store-dir", $"{library.Build}-store", $"{CommitClients(library)}#path:/clients/typescript");
+            "--store-dir", $"{library.Build}-store", $"{url}#path:/clients/typescript");
         string result = ClientLibrary.Run(
             library.Project,
             [.. ReadmeVariables, "node", "--test-reporter=tap", "--test-name-pattern=README", "test/package.test.js"]);
