@@ -157,14 +157,27 @@ public sealed class OneOrderTests
         Assert.Equal("+OK", await _client.Do("MSET a 1 {a}2 1 b 1 c 1"));
         var part = new PartNode(_node, _keyspace) { Away = { new(3) } };
         var other = new RespClient(isAway ? new(part, new ShardListeners(), "cache", RedisKind.Machine.Id) : _keyspace);
-        Task<string> reply = other.Do(line);
-        int reads = 0;
-        _node[0].BeforeRead = _node[1].BeforeRead = () =>
+
+        // The listing runs on other threads, so the hooks must come first. The transaction settles once the listing
+        // has made more requests than one attempt needs, or ends an attempt of its own, which the gate would hold too.
+        int requests = 0;
+        foreach (FakeNode shard in Enumerable.Range(0, 4).Select(i => _node[i]))
         {
-            if (Interlocked.Increment(ref reads) == 3) { settles.TrySetResult(); }
-        };
-        _node[3].BeforeProposal = _ => settles.TrySetResult();
-        Assert.Matches(expected, await reply);
+            shard.BeforeRead = CountRequest;
+            shard.BeforeProposal += command =>
+            {
+                if (IsSettle(command)) { settles.TrySetResult(); }
+                CountRequest();
+            };
+        }
+
+        Assert.Matches(expected, await other.Do(line));
+        Assert.True(settles.Task.IsCompleted, "The listing did not wait.");
+
+        void CountRequest()
+        {
+            if (Interlocked.Increment(ref requests) == 20) { settles.TrySetResult(); }
+        }
     }
 
     [Theory]
@@ -260,12 +273,12 @@ public sealed class OneOrderTests
         var gate = new TaskCompletionSource();
         foreach (FakeNode shard in Enumerable.Range(0, 4).Select(i => _node[i]))
         {
-            shard.BeforeProposal = command => shard.Gate = TransactionCommand.Is(command.Span)
-                && TransactionCommand.Decode(command.Span) is TransactionCommand.Settle
-                    ? gate.Task
-                    : Task.CompletedTask;
+            shard.BeforeProposal = command => shard.Gate = IsSettle(command) ? gate.Task : Task.CompletedTask;
         }
 
         return gate;
     }
+
+    private static bool IsSettle(ReadOnlyMemory<byte> command) =>
+        TransactionCommand.Is(command.Span) && TransactionCommand.Decode(command.Span) is TransactionCommand.Settle;
 }
