@@ -156,6 +156,9 @@ public static partial class FeatureLevel
     /// <summary>A shard with only learners left gets a voter on a drained member, if no other member votes.</summary>
     public const int DrainedLastVoters = SixthRelease;
 
+    /// <summary>A placement map that is created after a recovery skips the replica ids of a lost map.</summary>
+    public const int RecreatedMaps = SixthRelease;
+
     /// <summary>The cursor of a Redis shard's messages keeps its place in two epochs.</summary>
     public const int OutboxEpochs = SixthRelease;
 }

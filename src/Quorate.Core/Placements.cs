@@ -425,6 +425,9 @@ public abstract record PlacementChange
     {
         /// <summary>True from <see cref="FeatureLevel.DrainedLastVoters"/> on.</summary>
         public bool UsesDrainedVoters { get; init; }
+
+        /// <summary>True if the activated map skips the replica ids that a lost map may have assigned.</summary>
+        public bool SkipsIds { get; init; }
     }
 
     /// <summary>

@@ -151,6 +151,7 @@ internal static class Seeds
         ("upgrades", 2200001884), // A draft was larger than the tiny queue of this seed, and was never admitted.
         ("transactions", 2200002087), // The last step of a keyspace's growth came after the final restart.
         ("salvage", 2200058999), // Trash stayed forever, because a recovery had lost the creation of its volume.
+        ("salvage", 2300000027), // A recovery lost the whole map, and the new map assigned the same replica ids.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

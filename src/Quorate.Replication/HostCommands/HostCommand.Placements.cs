@@ -39,11 +39,17 @@ internal static partial class HostCommand
     private const byte DistributeStandbyKind = 50;
     private const byte StandbyMoveKind = 51;
 
+    // This kind requires FeatureLevel.RecreatedMaps.
+    private const byte RecreatePlacementsKind = 62;
+
     /// <summary>See <see cref="PlacementChange.DistributeStandby"/>. No body.</summary>
     public static readonly ReadOnlyMemory<byte> DistributeStandby = NewCommand(DistributeStandbyKind).WrittenMemory;
 
     /// <summary>Creates the placement map. No body.</summary>
     public static readonly ReadOnlyMemory<byte> BeginPlacements = NewCommand(BeginPlacementsKind).WrittenMemory;
+
+    /// <summary>Creates the placement map after a recovery, which may have lost an earlier map. No body.</summary>
+    public static readonly ReadOnlyMemory<byte> RecreatePlacements = NewCommand(RecreatePlacementsKind).WrittenMemory;
 
     /// <summary>Sets a node's desired role in a shard. Body: shard varuint | node u64 | role u8.</summary>
     public static ReadOnlyMemory<byte> Place(PlacementChange.Place change)
@@ -163,6 +169,11 @@ internal static partial class HostCommand
     public static PlacementChange? ReadPlacementChange(ReadOnlySpan<byte> command, ImmutableArray<Placement> cluster, int level)
     {
         if (command is [0, BeginPlacementsKind]) { return new PlacementChange.Cluster(cluster, ActivatesMap: true); }
+        if (command is [0, RecreatePlacementsKind] && level >= FeatureLevel.RecreatedMaps)
+        {
+            return new PlacementChange.Cluster(cluster, ActivatesMap: true) { SkipsIds = true };
+        }
+
         if (command is [0, DescribeKind or MoveKind, ..] && level >= FeatureLevel.Copies)
         {
             PlacementChange? read = ReadMoveOrDescribe(command, level);

@@ -16,7 +16,8 @@ internal sealed class ClusterMove(NodeCore node, ReplicaReconciler reconciler)
         if (node.Config.ClusterMachine == 0 || node.IsStopping) { return; }
         if (node.Level >= FeatureLevel.Placements && node.Map is { Placements: null } map && map.MapShard == ShardId.Cluster && node.Find(ShardId.Cluster) is { Role: Role.Leader } mapLeader)
         {
-            mapLeader.ProposeStep(HostCommand.BeginPlacements);
+            bool mayHaveLostMap = !node.LostMembers.IsEmpty && node.Level >= FeatureLevel.RecreatedMaps;
+            mapLeader.ProposeStep(mayHaveLostMap ? HostCommand.RecreatePlacements : HostCommand.BeginPlacements);
         }
 
         if (node.Find(ShardId.First) is not { IsBlank: false, IsHalted: false } first) { return; }

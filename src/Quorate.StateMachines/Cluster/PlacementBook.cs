@@ -64,7 +64,9 @@ internal sealed class PlacementBook
         switch (change)
         {
             case PlacementChange.Cluster cluster when Table is null:
-                if (cluster.ActivatesMap) { Begin(cluster.All, keyspaces, at, store); }
+                if (!cluster.ActivatesMap) { break; }
+                if (cluster.SkipsIds) { _next += SkippedIds; }
+                Begin(cluster.All, keyspaces, at, store);
                 break;
             case PlacementChange.Cluster cluster:
                 ImmutableArray<Placement> before = _cluster;

@@ -120,6 +120,15 @@ public sealed class HostCommandTests
     }
 
     [Fact]
+    public void A_map_skips_ids_after_a_recovery_only_from_its_feature_level_on()
+    {
+        ReadOnlySpan<byte> command = HostCommand.RecreatePlacements.Span;
+        Assert.Null(HostCommand.ReadPlacementChange(command, [], FeatureLevel.FifthRelease));
+        Assert.True(HostCommand.ReadPlacementChange(command, [], FeatureLevel.RecreatedMaps)
+            is PlacementChange.Cluster { ActivatesMap: true, SkipsIds: true });
+    }
+
+    [Fact]
     public void A_comparison_is_read_as_it_was_written()
     {
         StateCheck check = Report(Begin(300), 300, 2, 0x0102030405060708);
