@@ -152,6 +152,7 @@ internal static class Seeds
         ("transactions", 2200002087), // The last step of a keyspace's growth came after the final restart.
         ("salvage", 2200058999), // Trash stayed forever, because a recovery had lost the creation of its volume.
         ("salvage", 2300000027), // A recovery lost the whole map, and the new map assigned the same replica ids.
+        ("quorum-loss", 2200064624), // The same happened without objects.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>
