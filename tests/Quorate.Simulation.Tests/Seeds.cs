@@ -153,6 +153,7 @@ internal static class Seeds
         ("salvage", 2200058999), // Trash stayed forever, because a recovery had lost the creation of its volume.
         ("salvage", 2300000027), // A recovery lost the whole map, and the new map assigned the same replica ids.
         ("quorum-loss", 2200064624), // The same happened without objects.
+        ("salvage", 2200066632), // A leaving replica refused to list its files, and could not leave until it had.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

@@ -20,6 +20,6 @@ internal interface IShardDoor : IFrontDoor
     /// <summary>Answers what another member asks about a shard that this node shows.</summary>
     ValueTask<ShardAnswer> AnswerAsync(ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop);
 
-    /// <summary>False for a question about the member itself, which it answers without a replica too.</summary>
-    bool NeedsReplica(ReadOnlySpan<byte> question) => true;
+    /// <summary>False for a question about the member itself, which it answers without a serving replica too.</summary>
+    bool NeedsReplica(ShardId shard, ReadOnlySpan<byte> question) => true;
 }

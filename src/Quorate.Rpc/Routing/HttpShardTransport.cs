@@ -62,8 +62,8 @@ internal sealed class HttpShardTransport(CallRouter router, INodeClient node, Do
 
     private sealed class HostDoors(DoorHost host) : IShardDoors
     {
-        public bool NeedsReplica(string door, ReadOnlySpan<byte> question) =>
-            Find(door)?.NeedsReplica(question) != false;
+        public bool NeedsReplica(string door, ShardId shard, ReadOnlySpan<byte> question) =>
+            Find(door)?.NeedsReplica(shard, question) != false;
 
         public ValueTask<ShardAnswer> AnswerAsync(
             string door, ShardId shard, ReadOnlyMemory<byte> question, CancellationToken stop) =>

@@ -14,7 +14,7 @@ namespace Quorate.Rpc.Routing;
 internal interface IShardDoors
 {
     /// <inheritdoc cref="IShardDoor.NeedsReplica"/>
-    bool NeedsReplica(string door, ReadOnlySpan<byte> question);
+    bool NeedsReplica(string door, ShardId shard, ReadOnlySpan<byte> question);
 
     /// <summary>Passes a request to a door. The outcome is NoShard if there is no such door.</summary>
     ValueTask<ShardAnswer> AnswerAsync(
@@ -57,7 +57,7 @@ internal sealed class ShardResponder(INodeClient node, IShardDoors doors)
             if (node.Level < level) { return null; }
         }
 
-        if (!IsHere(door, shard) && doors.NeedsReplica(door, question.Span)) { return null; }
+        if (!IsHere(door, shard) && doors.NeedsReplica(door, shard, question.Span)) { return null; }
         ShardAnswer answer = await doors.AnswerAsync(door, shard, question, stop).ConfigureAwait(false);
         if (answer.Outcome is RequestOutcome.NoShard or RequestOutcome.Stopping) { return null; }
         return new ShardResponse(answer, node.StatusOf(shard)?.LeaderNode ?? NodeId.None);

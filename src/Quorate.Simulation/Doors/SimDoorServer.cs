@@ -64,7 +64,7 @@ internal abstract class SimDoorServer(SimNode node, ShardId shard) : IShardDoors
     }
 
     /// <inheritdoc/>
-    bool IShardDoors.NeedsReplica(string door, ReadOnlySpan<byte> question) => true;
+    public virtual bool NeedsReplica(string door, ShardId target, ReadOnlySpan<byte> question) => true;
 
     /// <inheritdoc/>
     ValueTask<ShardAnswer> IShardDoors.AnswerAsync(

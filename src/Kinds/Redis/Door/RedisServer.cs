@@ -91,7 +91,8 @@ internal sealed class RedisServer(RedisServerOptions options)
     }
 
     /// <inheritdoc/>
-    bool IShardDoor.NeedsReplica(ReadOnlySpan<byte> question) => question is not [(byte)QueryCode.Addresses, ..];
+    bool IShardDoor.NeedsReplica(ShardId shard, ReadOnlySpan<byte> question) =>
+        question is not [(byte)QueryCode.Addresses, ..];
 
     /// <inheritdoc/>
     protected override RedisKeyspace Open(string name) => new(

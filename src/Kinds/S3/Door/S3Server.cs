@@ -93,6 +93,9 @@ internal sealed class S3Server : ConnectionDoor<S3Keyspace>, IShardDoor, ISafety
         Upkeep.AnswerAsync(shard, question, stop);
 
     /// <inheritdoc/>
+    public bool NeedsReplica(ShardId shard, ReadOnlySpan<byte> question) => Upkeep.NeedsReplica(shard, question);
+
+    /// <inheritdoc/>
     public IEnumerable<(ShardId Shard, double Seconds)> Lags() => Upkeep.Lags();
 
     /// <inheritdoc/>

@@ -36,6 +36,9 @@ internal sealed class SimS3Server : SimDoorServer
 
     private bool IsOpen => Transport is { IsAlive: true };
 
+    public override bool NeedsReplica(string door, ShardId target, ReadOnlySpan<byte> question) =>
+        _upkeep!.NeedsReplica(target, question);
+
     protected override SimDoorNode Open(Keyspace keyspace)
     {
         Prng life = _random.Split((ulong)Node.Lives);

@@ -104,6 +104,15 @@ internal sealed class StorageUpkeep
         return new(result.Outcome, result.Reply);
     }
 
+    /// <summary>
+    /// False if a replica that is leaving must answer too. After a recovery it may have the only file of a chunk, so
+    /// it cannot leave until the other members have asked it about its files.
+    /// </summary>
+    public bool NeedsReplica(ShardId shard, ReadOnlySpan<byte> question) =>
+        question is not [(byte)ShardQuestion.Fragments or (byte)ShardQuestion.Progress, ..]
+        || !UpkeepContext.WasRecovered(_context.Node) || _context.Node.IsStandby()
+        || _keepers.Find(shard)?.Status is null;
+
     /// <inheritdoc cref="IChunkDoor.CountMissingAsync"/>
     public Task<List<MissingChunks>> CountMissingAsync(RecoveryPlan plan, CancellationToken stop) =>
         new ChunkCensus(_context, _replicas).CountAsync(Keyspaces, plan, stop);
