@@ -154,6 +154,7 @@ internal static class Seeds
         ("salvage", 2300000027), // A recovery lost the whole map, and the new map assigned the same replica ids.
         ("quorum-loss", 2200064624), // The same happened without objects.
         ("salvage", 2200066632), // A leaving replica refused to list its files, and could not leave until it had.
+        ("slots", 2200067752), // A read of the first shard confirmed an old map of the cluster group.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

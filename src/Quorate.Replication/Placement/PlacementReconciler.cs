@@ -24,6 +24,7 @@ internal sealed class PlacementReconciler(NodeCore node)
     // The local leaders that wait for the read of the map, and their terms when that read began.
     private List<(Replica Replica, Term Term)> _pendingGroups = [];
     private ShardMap? _lastMap; // The map at the last comparison.
+    private ShardId _readMapShard; // The shard that stored the map when the last read began.
     private bool _isReadingMap;
     private bool _isMapConfirmed;
 
@@ -76,7 +77,9 @@ internal sealed class PlacementReconciler(NodeCore node)
         }
 
         _reports.Clear();
-        bool isMapCurrent = _isMapConfirmed && mapReplica is not null;
+
+        // The map may have moved to the cluster group during the read, and this node's replica of it may be far behind.
+        bool isMapCurrent = _isMapConfirmed && mapReplica?.Shard == _readMapShard;
         _isMapConfirmed = false;
         if (!isMapCurrent) { return; }
         foreach ((Replica replica, Term term) in _pendingGroups)
@@ -185,7 +188,7 @@ internal sealed class PlacementReconciler(NodeCore node)
     // of the map shard's group proves that this node's map is at least as new as the start of that read.
     private void ConfirmMap(Replica mapReplica)
     {
-        _isReadingMap = true;
+        (_isReadingMap, _readMapShard) = (true, mapReplica.Shard);
         mapReplica.Read(new CallbackRead(isDone =>
             (_isReadingMap, _isMapConfirmed) = (false, _isMapConfirmed || isDone))
         { Shard = mapReplica.Shard });
