@@ -159,6 +159,9 @@ public static partial class FeatureLevel
     /// <summary>A placement map that is created after a recovery skips the replica ids of a lost map.</summary>
     public const int RecreatedMaps = SixthRelease;
 
+    /// <summary>A recovery can drop a replica from the map if that replica has applied its removal.</summary>
+    public const int DroppedRemovals = SixthRelease;
+
     /// <summary>The cursor of a Redis shard's messages keeps its place in two epochs.</summary>
     public const int OutboxEpochs = SixthRelease;
 }

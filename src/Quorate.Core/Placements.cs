@@ -501,7 +501,14 @@ public abstract record PlacementChange
     /// </param>
     /// <param name="Replicas">The replicas with their new roles. A replica without an id is a new replica.</param>
     public sealed record Reinstate(ShardId Shard, LogIndex DesiredAt, ImmutableArray<Placement> Replicas)
-        : PlacementChange;
+        : PlacementChange
+    {
+        /// <summary>
+        /// True from <see cref="FeatureLevel.DroppedRemovals"/> on. The map then drops a replica that is named as
+        /// leaving, if it was leaving already.
+        /// </summary>
+        public bool DropsLeaving { get; init; }
+    }
 
     /// <summary>
     /// Adds a volume (a shard for large values) to a keyspace, unless another volume was added concurrently or one of

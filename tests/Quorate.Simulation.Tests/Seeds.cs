@@ -155,6 +155,7 @@ internal static class Seeds
         ("quorum-loss", 2200064624), // The same happened without objects.
         ("salvage", 2200066632), // A leaving replica refused to list its files, and could not leave until it had.
         ("slots", 2200067752), // A read of the first shard confirmed an old map of the cluster group.
+        ("salvage", 2200068834), // A recovered volume waited for the files of a replica that had applied its removal.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

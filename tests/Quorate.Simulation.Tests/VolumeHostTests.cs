@@ -89,23 +89,26 @@ public sealed class VolumeHostTests : IDisposable
         Until(() => survivors.All(Votes) && Placed.Desired.Length == 2);
     }
 
-    [Fact]
-    public void Recovery_does_not_wait_for_the_files_of_a_deleted_replica()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Recovery_does_not_wait_for_the_files_of_a_removed_replica(bool isDeleted)
     {
         _cluster.Recovery = new(_cluster, losesWrites: true);
         (SimNode left, SimNode stale) = (_holders[0], _holders[1]);
-        ReplicaId deleted = left.Core!.Volumes.ReplicaOf(Volume)!.Id;
+        ReplicaId removed = left.Core!.Volumes.ReplicaOf(Volume)!.Id;
         BeginMove();
         stale.Kill();
         Store(_others[0]);
-        Until(() => !HasFile(left));
+        Until(() => isDeleted ? !HasFile(left) : !HasReplica(left));
         foreach (SimNode node in _cluster.Nodes.Except([left, stale])) { node.Kill(); }
         stale.Start();
         Until(() => HasReplica(stale));
         stale.Core!.Volumes.KeepReplicasWhile(static _ => true);
-        Assert.True(Lists(deleted));
+        Assert.True(Lists(removed));
+        Assert.Equal(!isDeleted, HasFile(left));
         Recover([left, stale]);
-        Until(() => Votes(left) && Votes(stale) && !Lists(deleted));
+        Until(() => Votes(left) && Votes(stale) && !Lists(removed));
 
         bool Lists(ReplicaId replica) => stale.Core!.Peek(Volume)!.Membership.Contains(replica);
     }
@@ -164,7 +167,10 @@ public sealed class VolumeHostTests : IDisposable
         foreach (SimNode node in _cluster.Nodes.Except(survivors)) { node.GiveUp(isSilent: false); }
         _cluster.Recovery!.QuorumLost();
         Pass(seconds: 2);
-        var request = new RecoveryRequest([.. _cluster.Nodes.Except(survivors).Select(static node => node.Id)]);
+        var request = new RecoveryRequest([.. _cluster.Nodes.Except(survivors).Select(static node => node.Id)])
+        {
+            Level = FeatureLevel.Newest,
+        };
         Until(() =>
         {
             var plan = RecoveryPlan.Make([.. survivors.Select(static node => node.Core!.GetRecoveryReport())], request);

@@ -68,7 +68,7 @@ internal sealed class RecoveryDriver(INodeClient node, IRecoverableNode own, IPe
             return new(null, $"{silent} answers");
         }
 
-        var plan = RecoveryPlan.Make(surveys, request);
+        var plan = RecoveryPlan.Make(surveys, request with { Level = node.Level });
         if (plan.RefusalReason is not null || plan.IsDone) { return new(plan.RefusalReason, null); }
         string?[] refusals =
             await Task.WhenAll(plan.Orders.Select(order => SendAsync(order, stop))).ConfigureAwait(false);

@@ -203,7 +203,7 @@ internal static partial class HostCommand
         if (command is [0, GrowthKind, ..]) { return ReadGrowth(command, level); }
         if (command is [0, SiteKind, ..]) { return ReadSite(command, level); }
         if (command is [0, MakeStandbyKind or SwitchoverKind, ..]) { return ReadStandby(command, level); }
-        if (command is [0, ReinstateKind, ..]) { return ReadReinstate(command); }
+        if (command is [0, ReinstateKind, ..]) { return ReadReinstate(command, level); }
         if (command is not [0, PlaceKind or ReportMembersKind, ..]) { return null; }
         var reader = new ByteReader(command[2..]);
         var shard = new ShardId(reader.VarUInt());
@@ -250,11 +250,13 @@ internal static partial class HostCommand
         return reader.AtEnd ? new(keyspace, expected, isCoded, [.. nodes]) : null;
     }
 
-    private static PlacementChange.Reinstate? ReadReinstate(ReadOnlySpan<byte> command)
+    private static PlacementChange.Reinstate? ReadReinstate(ReadOnlySpan<byte> command, int level)
     {
         var reader = new ByteReader(command[2..]);
         PlacementChange.Reinstate change = RecoveryCodec.ReadReinstate(ref reader);
-        return reader.AtEnd && change.Replicas.All(static replica => replica.Role <= ReplicaRole.Voter) ? change : null;
+        return reader.AtEnd && change.Replicas.All(static replica => replica.Role <= ReplicaRole.Voter)
+            ? change with { DropsLeaving = level >= FeatureLevel.DroppedRemovals }
+            : null;
     }
 
     private static PlacementChange? ReadMoveOrDescribe(ReadOnlySpan<byte> command, int level)

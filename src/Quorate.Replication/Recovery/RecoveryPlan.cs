@@ -19,6 +19,9 @@ public sealed record RecoveryRequest(ImmutableArray<NodeId> DeclaredLost)
     /// false.
     /// </summary>
     public bool AllowsPartial { get; init; }
+
+    /// <summary>The feature level of the member that plans. The plan uses no step that needs a higher level.</summary>
+    public int Level { get; init; } = FeatureLevel.First;
 }
 
 /// <summary>What recovery does with a shard that has lost its quorum.</summary>

@@ -333,7 +333,7 @@ internal sealed class RecoveryPlanner
     {
         ImmutableArray<Placement> desired = shard.Mapped.Desired;
         if (desired.IsEmpty || shard.IsBeingCreated || shard.IsForcing) { return true; }
-        IEnumerable<Placement> changes = RemovedButStillMapped(shard);
+        IEnumerable<Placement> changes = RemovedButStillMapped(shard).Concat(RemovedButStillInVolume(shard));
 
         // A replacement on the node of a leaving replica cannot receive data until the leaving replica is gone.
         bool hasDestination = desired.Any(
@@ -367,6 +367,15 @@ internal sealed class RecoveryPlanner
         .Where(desired => desired.Role != ReplicaRole.None &&
             shard.All.Any(replica => replica.Id == desired.Replica && replica.Is(ReplicaStates.Removed)))
         .Select(static desired => desired with { Role = ReplicaRole.None });
+
+    // The best log may lack the removal of a replica that was leaving. That replica supplies no files any more, so the
+    // volume would wait for them forever. The leader stops waiting once the map has dropped the replica.
+    private IEnumerable<Placement> RemovedButStillInVolume(SurvivingShard shard) =>
+        _request is { Level: >= FeatureLevel.DroppedRemovals } && shard.Mapped.KeepsFiles
+            ? shard.Mapped.Desired.Where(desired => desired.Role == ReplicaRole.None
+                && shard.MostUpToDate!.Memberships[^1].Contains(desired.Replica)
+                && shard.All.Any(replica => replica.Id == desired.Replica && replica.Is(ReplicaStates.Removed)))
+            : [];
 
     // Chooses a member that has an empty replica, or else a member that has no replica and to which the map can assign
     // a replica.

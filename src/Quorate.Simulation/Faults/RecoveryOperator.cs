@@ -72,7 +72,12 @@ internal sealed class RecoveryOperator(SimCluster cluster, Prng random, SimNode[
         }
 
         IsDone = plan.IsDone && _request is not null;
-        _request ??= new(plan.DeclaredLost) { StartsEmpty = true, AllowsPartial = true };
+        _request ??= new(plan.DeclaredLost)
+        {
+            StartsEmpty = true,
+            AllowsPartial = true,
+            Level = survivors.Min(static node => node.Level),
+        };
         foreach (RecoveryOrder order in plan.Orders.Where(_ => !random.Chance(1, 10)))
         {
             long delay = random.Chance(1, 10) ? 5 * RoundMicros : RoundMicros / 4;

@@ -110,7 +110,7 @@ internal sealed class PlacementBook
                 Write(shard with { Desired = kept, DesiredAt = kept == listed ? shard.DesiredAt : at, Members = report.Members, MembersAt = report.At }, store);
                 break;
             case PlacementChange.Reinstate found when Table?.Find(found.Shard) is { } shard:
-                if (found.DesiredAt == shard.DesiredAt) { Reinstate(shard, found.Replicas, at, store); }
+                if (found.DesiredAt == shard.DesiredAt) { Reinstate(shard, found, at, store); }
                 break;
             case PlacementChange.SkipIds when Table is not null:
                 _next += SkippedIds;
@@ -170,13 +170,14 @@ internal sealed class PlacementBook
     }
 
     // The new version voids reports that are on their way, and the next report counts however short the log has become.
-    private void Reinstate(ShardPlacements shard, ImmutableArray<Placement> replicas, LogIndex at, IStoreWriter store)
+    private void Reinstate(ShardPlacements shard, PlacementChange.Reinstate change, LogIndex at, IStoreWriter store)
     {
         ImmutableArray<Placement> wanted = shard.Desired;
-        foreach (Placement replica in replicas.Where(replica => Has(replica.Node)))
+        foreach (Placement replica in change.Replicas.Where(replica => Has(replica.Node)))
         {
-            wanted = replica.Replica.IsNone
-                ? With(wanted, replica.Node, replica.Role, store)
+            bool isDropped = change.DropsLeaving && replica.Role == ReplicaRole.None && shard.Desired.Contains(replica);
+            wanted = isDropped ? wanted.Remove(replica)
+                : replica.Replica.IsNone ? With(wanted, replica.Node, replica.Role, store)
                 : [.. wanted.Select(known => Reinstated(known, replica))];
         }
 
