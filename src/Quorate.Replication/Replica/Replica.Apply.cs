@@ -327,6 +327,7 @@ internal sealed partial class Replica
         // two replicas to one could otherwise need the departed replica to confirm the commit.
         _clock.WantsEntry = _raft.Role == Role.Leader;
 
+        _machine.FlushBufferedWrites(_engine); // The engine may flush exactly what is published here.
         _engine.Publish(entry.Position);
         Members.NotifyChanged();
         string voters = string.Join(',', after.Voters);
