@@ -93,4 +93,23 @@ public static class ShardLocation
         using IReadView? view = (await node.ReadAsync(node.ClusterShard, level, stop).ConfigureAwait(false)).View;
         return view is null ? null : node.IsPlacedRemotely(shard);
     }
+
+    /// <summary>
+    /// Reads the records of members and keyspaces linearizably. If the result has a view, then
+    /// <see cref="INodeClient.Keyspaces"/> includes every change that was committed before the call.
+    /// </summary>
+    public static async ValueTask<ReadResult> ReadClusterAsync(this INodeClient node, CancellationToken stop = default)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        ShardId shard = node.ClusterShard;
+        ReadResult read = await node.ReadAsync(shard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+        if (shard == ShardId.Cluster || read.View is null || ShardMap.IsStoredIn(shard, read.View)) { return read; }
+
+        // The first shard's frozen copy is current only until the cluster group has adopted the records.
+        read.View.Dispose();
+        read = await node.ReadAsync(ShardId.Cluster, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+        if (read.View is null || ShardMap.IsStoredIn(ShardId.Cluster, read.View)) { return read; }
+        read.View.Dispose();
+        return await node.ReadAsync(shard, ReadLevel.Local, stop).ConfigureAwait(false);
+    }
 }

@@ -23,6 +23,10 @@ public sealed record ShardMap(ShardId MapShard, KeyspaceList Keyspaces, Placemen
     /// <summary>The map of a node that has applied nothing.</summary>
     public static readonly ShardMap Empty = new(ShardId.First, KeyspaceList.Empty, null, [], LogIndex.Zero);
 
+    /// <summary>True if a state of the first shard or the cluster group has the map, and no frozen copy.</summary>
+    public static bool IsStoredIn(ShardId shard, IStoreReader state) =>
+        ClusterRecordsLocation.Read(shard, state).State == ClusterRecordsState.Kept;
+
     /// <summary>The shard's desired and leaving replicas; default if the map does not control the shard.</summary>
     public ImmutableArray<Placement> DesiredReplicasOf(ShardId shard) =>
         shard == MapShard ? default

@@ -157,6 +157,7 @@ internal static class Seeds
         ("slots", 2200067752), // A read of the first shard confirmed an old map of the cluster group.
         ("salvage", 2200068834), // A recovered volume waited for the files of a replica that had applied its removal.
         ("queues", 2200070530), // A flush at a forced change lacked the machine's buffered writes of that entry.
+        ("quorum-loss", 2200071851), // The collector looked for a volume in the first shard's frozen records.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

@@ -64,8 +64,7 @@ internal sealed class PartPlanning(INodeClient node, Func<string, RpcService?> s
         if (Find(name) is null)
         {
             // The keyspace may be newer than this member's state.
-            ReadResult read =
-                await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+            ReadResult read = await node.ReadClusterAsync(stop).ConfigureAwait(false);
             if (read.View is null) { return (null, Unavailable(name)); }
             read.View.Dispose();
         }

@@ -34,7 +34,7 @@ internal sealed class MemberBackupSource(INodeClient node, DoorKinds kinds, Tran
     /// <inheritdoc/>
     public async Task<ClusterContents> DescribeAsync(CancellationToken stop)
     {
-        ReadResult read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop);
+        ReadResult read = await node.ReadClusterAsync(stop);
         using IReadView? records = read.View;
         Demand(read.Outcome, stop);
         KeyspaceList list = node.Keyspaces;

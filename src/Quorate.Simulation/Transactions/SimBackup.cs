@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Quorate.Admin;
 using Quorate.Core;
 using Quorate.FrontDoors.Etcd.Protos;
-using Quorate.Replication;
+using Quorate.Node;
 using Quorate.Rpc.Transactions;
 using Quorate.StateMachines;
 
@@ -80,8 +80,7 @@ internal sealed class SimBackup(SimCluster cluster, int position, bool isOneMome
 
     private async Task FindAsync(SimDoorNode node, TransactionDoor door)
     {
-        using (IReadView? map =
-            (await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable).ConfigureAwait(false)).View)
+        using (IReadView? map = (await node.ReadClusterAsync().ConfigureAwait(false)).View)
         {
             if (map is null) { return; }
         }

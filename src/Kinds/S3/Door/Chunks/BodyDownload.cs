@@ -1,4 +1,5 @@
 using Quorate.Core;
+using Quorate.Node;
 using Quorate.Replication;
 using Quorate.S3.Machine.Bodies;
 using Quorate.S3.Machine.Chunks;
@@ -79,8 +80,7 @@ internal sealed class BodyDownload(ChunkServiceOptions options, ChunkClient clie
     {
         if (Known() is null || options.Volumes.PlacementsOf(shard) is null)
         {
-            (await options.Node.ReadAsync(options.Node.ClusterShard, ReadLevel.Linearizable).ConfigureAwait(false))
-                .View?.Dispose();
+            (await options.Node.ReadClusterAsync().ConfigureAwait(false)).View?.Dispose();
         }
 
         return Known();

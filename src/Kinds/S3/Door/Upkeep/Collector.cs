@@ -117,8 +117,7 @@ internal sealed class Collector : IShardJob
     // The index can name a volume before this member has applied its creation, so only a current map can tell.
     private async Task<bool> IsGoneAsync(ShardId volume, CancellationToken stop)
     {
-        INodeClient node = _context.Node;
-        ReadResult read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+        ReadResult read = await _context.Node.ReadClusterAsync(stop).ConfigureAwait(false);
         using IReadView? map = read.View;
         return map is not null && !HasVolume(volume);
     }

@@ -219,7 +219,7 @@ internal sealed class StandbyIndex(
     private async Task<Keyspace?> ReadKeyspaceAsync(CancellationToken stop)
     {
         INodeClient node = context.Node;
-        ReadResult read = await node.ReadAsync(node.ClusterShard, ReadLevel.Linearizable, stop).ConfigureAwait(false);
+        ReadResult read = await node.ReadClusterAsync(stop).ConfigureAwait(false);
         using IReadView? map = read.View;
         return map is null ? null : node.Keyspaces.Find(index);
     }
