@@ -158,6 +158,7 @@ internal static class Seeds
         ("salvage", 2200068834), // A recovered volume waited for the files of a replica that had applied its removal.
         ("queues", 2200070530), // A flush at a forced change lacked the machine's buffered writes of that entry.
         ("quorum-loss", 2200071851), // The collector looked for a volume in the first shard's frozen records.
+        ("splits", 2200083250), // A key expired early by less than a tick that is longer than a server allows.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

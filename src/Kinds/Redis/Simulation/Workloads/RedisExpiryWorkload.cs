@@ -40,7 +40,8 @@ public sealed record RedisExpiryWorkload() : RedisWorkload("register")
         string key = $"e{slot}.{number}";
         long millis = session.Random.Between(50, 2_000);
         HistoryOperation set = session.Begin("write", key, number);
-        NoteUnanswered("write", key, session.Cluster.Now + (Math.Max(0, millis - ClockErrorMillis) * 1000));
+        long safeMicros = Math.Max(0, millis - MaxEarlyMillis(session.Cluster)) * 1000;
+        NoteUnanswered("write", key, session.Cluster.Now + safeMicros);
 
         // Below that level, a key's time stands still while its shard has no leader.
         bool isPunctual = session.Cluster.Nodes.All(static node => node.Level >= FeatureLevel.AgreedTime)

@@ -36,7 +36,7 @@ public sealed record RedisLockWorkload() : RedisWorkload("lock")
         string name = $"L{session.Random.Below(Keys)}";
         string word = Text(++_holds);
         long millis = session.Random.Between(100, 3_000);
-        long safeMicros = Math.Max(1, millis - ClockErrorMillis) * 1000;
+        long safeMicros = Math.Max(1, millis - MaxEarlyMillis(session.Cluster)) * 1000;
         HistoryOperation acquire = session.Begin("acquire", name, more: ("ttl", safeMicros));
         session.Send(
             answers =>

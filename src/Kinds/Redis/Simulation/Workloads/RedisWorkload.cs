@@ -41,6 +41,10 @@ public abstract record RedisWorkload : SimWorkload
     /// <summary>True if the run has no faults, so that every command must end from the start.</summary>
     public bool HasNoFaults { get; init; }
 
+    // The slack of a deadline covers the longest tick that a server can have, and some runs have longer ticks.
+    private protected long MaxEarlyMillis(SimCluster cluster) =>
+        ClockErrorMillis + Math.Max(0, cluster.Options.TickMilliseconds - Expiry.Slack);
+
     /// <inheritdoc/>
     public override History History { get; }
 
