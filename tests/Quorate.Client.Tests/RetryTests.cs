@@ -203,13 +203,19 @@ public sealed class RetryTests
         var busy = new RpcFailure(StatusCode.ResourceExhausted, "etcdserver: too many requests", wasSent: true);
         using ScriptedTransport servers = new ScriptedTransport().Answers(
             busy, busy, isWrite ? new Proto.PutResponse { Header = new() } : new Proto.RangeResponse { Header = new() });
-        using QuorateClient client = servers.Client(static options => options.CallTimeout = TimeSpan.FromHours(1));
+        var time = new FakeTime();
+        using QuorateClient client =
+            servers.Client(options => (options.CallTimeout, options.Time) = (TimeSpan.FromHours(1), time));
 
-        Task running = isWrite ? client.Kv.PutAsync("k", "v") : client.Kv.GetAsync("k");
-        servers.Time.Advance(TimeSpan.FromSeconds(2));
-        Assert.Equal(attempts, servers.All.Count);
-        servers.Time.Advance(TimeSpan.FromSeconds(2));
-        await running;
+        // This clock skips no pause, and the pool has no synchronization context. All attempts thus run within Advance.
+        await Task.Run(() =>
+        {
+            Task running = isWrite ? client.Kv.PutAsync("k", "v") : client.Kv.GetAsync("k");
+            time.Advance(TimeSpan.FromSeconds(2));
+            Assert.Equal(attempts, servers.All.Count);
+            time.Advance(TimeSpan.FromSeconds(2));
+            return running;
+        });
         Assert.Equal(3, servers.All.Count);
     }
 
