@@ -159,6 +159,7 @@ internal static class Seeds
         ("queues", 2200070530), // A flush at a forced change lacked the machine's buffered writes of that entry.
         ("quorum-loss", 2200071851), // The collector looked for a volume in the first shard's frozen records.
         ("splits", 2200083250), // A key expired early by less than a tick that is longer than a server allows.
+        ("queues", 2200087380), // The survivor lacked entries of the setup, although the run must lose no write.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

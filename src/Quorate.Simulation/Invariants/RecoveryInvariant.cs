@@ -13,7 +13,7 @@ namespace Quorate.Simulation;
 internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
 {
     private readonly Dictionary<(int Node, ShardId Shard), (LogIndex Durable, LogIndex Kept)> _replicas = [];
-    private readonly SortedDictionary<ShardId, LogIndex> _committed = [];
+    private readonly SortedDictionary<ShardId, LogIndex> _committed = CommittedIn(cluster);
     private readonly HashSet<(int Node, ShardId Shard)> _dropped = [];
     private bool _isLost;
 
@@ -45,9 +45,7 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
     public bool HoldEverything(SimNode[] survivors)
     {
         if (!cluster.Invariants.All(invariant => invariant.IsHeldBy(survivors))) { return false; }
-        ILookup<ShardId, RecoveryReplica> replicas = cluster.Nodes
-            .SelectMany(static node => node.Core?.GetRecoveryReport().Replicas ?? []).ToLookup(
-                static replica => replica.Shard);
+        ILookup<ShardId, RecoveryReplica> replicas = ReplicasIn(cluster);
         return _committed.All(pair => survivors[0].Core!.Keyspaces.IsDeleted(pair.Key) ||
             replicas[pair.Key].Any(replica => Holds(replica, pair.Value)));
 
@@ -55,8 +53,13 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
         bool Holds(RecoveryReplica replica, LogIndex committed) =>
             survivors.FirstOrDefault(node => node.Id == replica.Place.Node) is { } node &&
             replicas[replica.Shard].All(other => other.Term <= replica.Last.Term) &&
-            _replicas.GetValueOrDefault((node.Index, replica.Shard)).Durable >= committed &&
-            replica.Memberships[^1].Contains(replica.Id);
+            DurableOf(node, replica) >= committed && replica.Memberships[^1].Contains(replica.Id);
+
+        // A replica that has reported no progress has written nothing since the run's setup.
+        LogIndex DurableOf(SimNode node, RecoveryReplica replica) =>
+            _replicas.TryGetValue((node.Index, replica.Shard), out (LogIndex Durable, LogIndex Kept) known)
+                ? known.Durable
+                : replica.Last.Index;
     }
 
     /// <summary>The nodes that are marked as given up have just died.</summary>
@@ -95,6 +98,14 @@ internal sealed class RecoveryInvariant(SimCluster cluster, bool losesWrites)
             default: break;
         }
     }
+
+    private static ILookup<ShardId, RecoveryReplica> ReplicasIn(SimCluster cluster) => cluster.Nodes
+        .SelectMany(static node => node.Core?.GetRecoveryReport().Replicas ?? [])
+        .ToLookup(static replica => replica.Shard);
+
+    // The run's setup has committed entries before this invariant exists.
+    private static SortedDictionary<ShardId, LogIndex> CommittedIn(SimCluster cluster) => new(ReplicasIn(cluster)
+        .ToDictionary(static shard => shard.Key, static shard => shard.Max(static replica => replica.Commit)));
 
     // A recovery uses no replica that the map has dropped, even if its member has not learned that yet.
     private void NoteDroppedReplicas()
