@@ -42,7 +42,10 @@ public sealed class TestingGuideTests(PackagedBinary packaged) : IClassFixture<P
 
         Write("jest.config.cjs", Block("js", 2));
         Write("jobs.test.js", "test('has a cluster', () => expect(process.env.QUORATE_ENDPOINTS).toBeDefined());");
-        Assert.Contains("1 passed", Run($"{install} --save-dev jest; npx jest 2>&1"), StringComparison.Ordinal);
+
+        // A dependency of Jest has a build script, and pnpm fails unless the user decides about it.
+        string output = Run($"{install} --save-dev --ignore-scripts jest; npx jest 2>&1");
+        Assert.Contains("1 passed", output, StringComparison.Ordinal);
     }
 
     [Fact]
