@@ -18,7 +18,7 @@ cd "$(dirname "$0")/.."
 [ -d "$work/win-x64" ] ||
   eng/cross-publish.sh "$work" win-x64 win-x64:tests/Quorate.Server.Tests win-x64:tests/Quorate.Embedding.Tests
 quorate=$work/win-x64/Quorate/quorate.exe
-tests() { wine "$work/win-x64/$1/$1.exe" -noColor "${@:2}"; }
+tests() { timeout 600 wine "$work/win-x64/$1/$1.exe" -noColor "${@:2}"; }
 
 WINEDLLOVERRIDES='mscoree,mshtml=' wineboot --init >/dev/null 2>&1 # Without its offer to install another .NET.
 wine reg add 'HKCU\Software\Wine' /v Version /d win10 /f >/dev/null
@@ -49,7 +49,9 @@ has() { call "$1" kv/range "{\"key\":\"$(text key)\",\"range_end\":\"$(text kez)
 
 echo "== the tests of files, but for two: Wine keeps the name of an open file until it is closed, and NTFS does not"
 files=Quorate.Server.Tests.Node.RealFileSystemTests
+# The test of file modes skips itself on Windows. After its exception, Wine 8 calls an outdated handler and hangs.
 tests Quorate.Server.Tests -class $files -class Quorate.Server.Tests.Node.DataDirectoryLockTests \
+  -method- "$files.Only_the_owner_can_read_*" \
   -method- $files.A_hard_link_and_an_open_handle_outlive_the_first_name -method- $files.A_file_takes_the_name_of_one_that_is_open
 
 echo "== 100 writes, and a kill"
