@@ -18,8 +18,8 @@ echo "$call" >>artifacts/calls
 [[ -z ${ACT:-} || $call != *"${ACT#* }"* ]] || act=${ACT%% *}
 [ $act != kill ] || { kill -KILL $PPID; exit; }
 [ $act != edit ] || echo changed >>src/code
-if [[ $act == meet && $call =~ --seeds|heap ]]; then # Each of the two steps ends only after the other one has begun.
-  timeout 60 sh -c 'until [ "$(grep -c "seeds\|heap" artifacts/calls)" = 2 ]; do sleep 0.1; done' || exit
+if [[ $act == meet && $call =~ --seeds|heap|faults ]]; then # Each of these ends only after the other two have begun.
+  timeout 60 sh -c 'until [ "$(grep -c "seeds\|heap\|faults" artifacts/calls)" = 3 ]; do sleep 0.1; done' || exit
 fi
 case $call in
   "quorate sim --scenario"*)
@@ -127,10 +127,11 @@ class ReleaseTest(unittest.TestCase):
         self.commit("src/code")
         self.assertEqual([], self.release(1, "seeds/etcd"))
 
-    def test_seeds_run_beside_the_soak_and_no_other_step_does(self):
-        ran = self.release(0, "soak/overload", "planted/1", "seeds/day", "soak/heap", "gate", act="meet ")
-        self.assertEqual(["run", "soak --no-build overload", "soak --no-build planted"], [ran[0], *ran[3:5]])
-        self.assertCountEqual(["2200000000..2200000002", "soak --no-build heap"], ran[1:3])
+    def test_seeds_run_beside_two_lanes_of_the_soak_and_no_other_step_does(self):
+        steps = "soak/overload", "planted/1", "seeds/day", "soak/heap", "soak/faults", "gate"
+        ran = self.release(0, *steps, act="meet ")
+        self.assertEqual(["run", "soak --no-build overload", "soak --no-build planted"], [ran[0], *ran[4:6]])
+        self.assertCountEqual(["2200000000..2200000002", "soak --no-build heap", "soak --no-build faults"], ran[1:4])
 
     def test_a_fix_keeps_only_the_seeds_that_it_cannot_affect(self):
         steps = "gate", "seeds/day", "seeds/etcd"
