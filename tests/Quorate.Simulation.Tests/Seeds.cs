@@ -160,6 +160,9 @@ internal static class Seeds
         ("quorum-loss", 2200071851), // The collector looked for a volume in the first shard's frozen records.
         ("splits", 2200083250), // A key expired early by less than a tick that is longer than a server allows.
         ("queues", 2200087380), // The survivor lacked entries of the setup, although the run must lose no write.
+        ("quorum-loss", 2200096137), // A membership change ended after the loss, so that no shard needed a recovery.
+        ("quorum-loss", 2200097504), // No shard needed a recovery after the survivors' restart.
+        ("quorum-loss", 2200098189), // The map's leadership was being transferred during the last checks.
     ];
 
     /// <summary>All of these, with their scenarios.</summary>

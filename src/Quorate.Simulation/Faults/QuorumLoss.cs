@@ -85,8 +85,17 @@ public sealed record QuorumLoss : SimFault
     private void AwaitRecovery(SimCluster cluster, TimeSpan within)
     {
         if (_operator is null) { return; }
-        long until = cluster.Now + (long)within.TotalMicroseconds;
-        cluster.RunUntil(c => _operator.IsDone || c.Now >= until, 2 * within);
+        Wait();
+
+        // A membership change may have ended since the loss, or a crash may have undone it. Every shard can then have
+        // a quorum, so that the plan gives up nobody.
+        if (!_operator.IsDone && _survivors.All(static node => node.Core is { LostMembers.IsEmpty: true })
+            && RecoveryPlan.Make([.. _survivors.Select(static node => node.Core!.GetRecoveryReport())]).IsDone)
+        {
+            _operator.Insists = true;
+            Wait();
+        }
+
         cluster.Demand(
             _operator.IsDone, SimCheck.Liveness, $"the recovery does not end: {_operator.State}{cluster.Standing()}");
         if (OldRegion is { } behavior)
@@ -96,6 +105,12 @@ public sealed record QuorumLoss : SimFault
         }
 
         cluster.RunUntil(c => _hasReturned && c.Nodes.All(static node => !node.IsGivenUp || node.Core is null), within);
+
+        void Wait()
+        {
+            long until = cluster.Now + (long)within.TotalMicroseconds;
+            cluster.RunUntil(c => _operator.IsDone || c.Now >= until, 2 * within);
+        }
     }
 
     internal override void Finish(SimCluster cluster)

@@ -23,6 +23,9 @@ internal sealed class RecoveryOperator(SimCluster cluster, Prng random, SimNode[
     /// <summary>True once a confirmed plan was done.</summary>
     public bool IsDone { get; private set; }
 
+    /// <summary>True if the operator gives up the missing members even if every shard has a quorum.</summary>
+    public bool Insists { get; set; }
+
     /// <summary>What the last plan objected to or waited for.</summary>
     public string State { get; private set; } = "";
 
@@ -72,7 +75,7 @@ internal sealed class RecoveryOperator(SimCluster cluster, Prng random, SimNode[
         }
 
         IsDone = plan.IsDone && _request is not null;
-        _request ??= new(plan.DeclaredLost)
+        _request ??= new((Insists && plan.IsDone ? RecoveryPlan.Make(surveys, new([])) : plan).DeclaredLost)
         {
             StartsEmpty = true,
             AllowsPartial = true,

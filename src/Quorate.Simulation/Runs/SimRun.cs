@@ -97,6 +97,8 @@ public static class SimRun
         if (plan.EndsAsleep) { cluster.RunUntil(static c => c.AllRest(), plan.HealWithin); }
         if (plan.DemandsRecovery)
         {
+            // The verdict takes time, in which the planner may move a leader. The faults ask the map's leader.
+            cluster.RunUntil(static c => c.LeaderOf(c.Keeper) is not null, plan.HealWithin);
             foreach (SimFault fault in plan.Faults) { fault.Finish(cluster); }
         }
 
