@@ -18,11 +18,15 @@ internal static partial class AcceptedDifferences
         "iids-added", "iids-duplicates", "nacked-count",
     ];
 
-    /// <summary>Each mask removes one difference from the replies of Redis and Quorate to some commands.</summary>
+    /// <summary>
+    /// Each mask removes one difference from the replies of Redis and Quorate to some commands. The masks of scores
+    /// come before the one that sorts a page of ZSCAN.
+    /// </summary>
     public static (string Row, string Commands, Func<Reply, Reply, (Reply, Reply)> Apply)[] Masks { get; } =
     [
         ("Unspecified order", "KEYS SMEMBERS SINTER SUNION SDIFF SPOP HKEYS HVALS", Both(static r => Sorted(r, 1))),
         ("Unspecified order", "HGETALL", Both(static reply => Sorted(reply, 2))),
+        ("Negative zero", "B?Z[A-Z]+ .*zscore.* EXEC", Both(static reply => Replace(reply, NegativeZero(), "0"))),
         ("Scores in ZSCAN", "ZSCAN", Both(ByValue)),
         ("Unspecified order", "SCAN SSCAN HSCAN ZSCAN", Both(static r => Map(r, static page => Sorted(page, 1)))),
         ("Random choices", "RANDOMKEY SRANDMEMBER HRANDFIELD ZRANDMEMBER", Both(Shape)),
@@ -33,7 +37,6 @@ internal static partial class AcceptedDifferences
         ("Stream internals", "XINFO", Both(static reply => Without(reply, InternalFields))),
         ("Server version", "HELLO", Both(static reply => Without(reply, ["version", "id", "modules"]))),
         ("Encodings", "GET", Both(static reply => Replace(reply, CachedCardinality(), ""))),
-        ("Negative zero", "B?Z[A-Z]+ .*zscore.* EXEC", Both(static reply => Replace(reply, NegativeZero(), "0"))),
         ("Addresses", "EVAL EVAL_RO FCALL FCALL_RO", Both(static reply => Replace(reply, Address(), "0x"))),
         ("Sign of NaN", "EVAL EVAL_RO FCALL FCALL_RO", Both(static reply => Replace(reply, SignedNan(), "$1"))),
     ];
