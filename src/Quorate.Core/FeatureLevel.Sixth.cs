@@ -141,6 +141,9 @@ public static partial class FeatureLevel
     /// <summary>A counted B+ tree indexes a large sorted set.</summary>
     public const int ScoreTrees = SixthRelease;
 
+    /// <summary>ZINTER and ZUNION aggregate signed zeros, and infinities with the weight 0, as Redis does.</summary>
+    public const int RedisAggregates = SixthRelease;
+
     /// <summary>XADD and XTRIM accept KEEPREF, and their error replies name any unsupported option.</summary>
     public const int TrimOptions = SixthRelease;
 

@@ -28,6 +28,20 @@ public sealed class SortedSetTests
     [InlineData("ZADD z 1 a 2 b 3 c => :3", "ZRANGESTORE d z 0 1 => :2", "ZRANGESTORE z z (1 +inf BYSCORE => :2", "ZRANGE z 0 -1 => *2 $1 b $1 c", "ZRANGESTORE d z 5 6 => :0", "EXISTS d => :0", "ZRANGESTORE d z 0 1 WITHSCORES => -ERR syntax error", "ZRANDMEMBER z 5 => *2 $1 b $1 c", "ZSCAN z 0 => *2 $1 0 *4 $1 b $1 2 $1 c $1 3")]
     public void Commands_answer_as_redis_does(params string[] steps) => Steps.Run(_redis, steps);
 
+    [Theory]
+    [InlineData("WEIGHTS 8 0", "$1 0", "$4 -inf")]
+    [InlineData("WEIGHTS 0 8", "$4 -inf", "$4 -inf")]
+    [InlineData("WEIGHTS -8 0 AGGREGATE MIN", "$3 inf", "$1 0")]
+    [InlineData("WEIGHTS 8 0 AGGREGATE MAX", "$4 -inf", "$1 0")]
+    public void An_intersection_weights_an_infinite_score_with_zero_as_redis_does(
+        string options, string score, string scoreInRelease5)
+    {
+        string store = $"ZINTERSTORE d 2 z z {options} => :1";
+        Steps.Run(_redis, ["ZADD z -inf a => :1", store, $"ZSCORE d a => {score}"]);
+        _redis.Level = FeatureLevel.FifthRelease;
+        Steps.Run(_redis, [store, $"ZSCORE d a => {scoreInRelease5}"]);
+    }
+
     [Fact]
     public void Scores_are_doubles_and_pairs_in_the_newer_protocol()
     {

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Quorate.Core;
 
 namespace Quorate.Redis.Machine;
 
@@ -45,6 +46,8 @@ internal sealed class Combination
 
     /// <summary>Which score a member gets that several have.</summary>
     public Aggregate Aggregate { get; init; }
+
+    private bool AggregatesAsRedis => _sources[0].Map.Data.Level >= FeatureLevel.RedisAggregates;
 
     /// <summary>Sees the members, while nothing is written.</summary>
     /// <param name="see">Gets each member with its score; false: it has seen enough.</param>
@@ -128,7 +131,7 @@ internal sealed class Combination
             {
                 bool has = _sources[i].Map.TryGet(walk.Field, out ReadOnlySpan<byte> value);
                 isIn = has == (_kind == Combining.Intersection);
-                if (has) { score = Add(score, Weighted(i, value)); }
+                if (has) { score = Add(score, AggregatesAsRedis ? Product(i, value) : Weighted(i, value)); }
             }
 
             if (isIn && !see(walk.Field, score)) { return; }
@@ -173,11 +176,16 @@ internal sealed class Combination
     }
 
     // Where infinities would give no number, Redis takes 0.
-    private double Weighted(int source, ReadOnlySpan<byte> value) => Number(_sources[source].Weight * ScoreMap.ScoreOf(value));
+    private double Weighted(int source, ReadOnlySpan<byte> value) => Number(Product(source, value));
 
+    private double Product(int source, ReadOnlySpan<byte> value) => _sources[source].Weight * ScoreMap.ScoreOf(value);
+
+    // An intersection can pass NaN as the other score. That makes a sum 0, and is neither a minimum nor a maximum.
     private double Add(double score, double other) => Aggregate switch
     {
         Aggregate.Sum => Number(score + other),
+        Aggregate.Min when AggregatesAsRedis => other < score ? other : score,
+        Aggregate.Max when AggregatesAsRedis => other > score ? other : score,
         Aggregate.Min => Math.Min(score, other),
         _ => Math.Max(score, other),
     };
