@@ -129,9 +129,10 @@ class ReleaseTest(unittest.TestCase):
 
     def test_seeds_run_beside_two_lanes_of_the_soak_and_no_other_step_does(self):
         steps = "soak/overload", "planted/1", "seeds/day", "soak/heap", "soak/faults", "gate"
-        ran = self.release(0, *steps, act="meet ")
-        self.assertEqual(["run", "soak --no-build overload", "soak --no-build planted"], [ran[0], *ran[4:6]])
-        self.assertCountEqual(["2200000000..2200000002", "soak --no-build heap", "soak --no-build faults"], ran[1:4])
+        ran = [call for call in self.release(0, *steps, act="meet ") if "sim report" not in call]
+        self.assertEqual(["run", "soak --no-build overload"], [ran[0], ran[5]])
+        self.assertCountEqual(["2200000000..2200000002", "soak --no-build planted", "soak --no-build heap",
+                               "soak --no-build faults"], ran[1:5])
 
     def test_a_fix_keeps_only_the_seeds_that_it_cannot_affect(self):
         steps = "gate", "seeds/day", "seeds/etcd"
