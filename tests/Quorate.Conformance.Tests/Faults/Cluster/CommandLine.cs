@@ -18,7 +18,9 @@ internal sealed class CommandLine(string logFile, IReadOnlyDictionary<string, st
     public async Task<Tool.Result> RunAsync(
         string[] arguments, string input = "", Action<string>? hears = null, CancellationToken stop = default)
     {
-        var start = new ProcessStartInfo(ServerProcess.Binary, arguments)
+        // A real operator has another machine. Here, a command competes with the members of all rounds, and its first
+        // TLS handshake, which loads the system's certificates, would exceed the connect timeout of two seconds.
+        var start = new ProcessStartInfo("nice", ["-n", "-15", ServerProcess.Binary, .. arguments])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
