@@ -34,12 +34,12 @@ internal static class Liveness
     /// <summary>Demands that all members hold the same keys, values and revisions.</summary>
     /// <exception cref="LivenessException">Two do not.</exception>
     public static Task DemandAgreementAsync(IReadOnlyList<ServerProcess> servers) =>
-        DemandAgreementAsync(servers, node => new RpcClient([servers[node].Endpoint]));
+        DemandAgreementAsync(servers, node => new RpcClient([servers[node].Endpoint], Bound));
 
     /// <inheritdoc cref="DemandAgreementAsync(IReadOnlyList{ServerProcess})"/>
     public static Task DemandAgreementAsync(FaultCluster cluster) => DemandAgreementAsync(
         [.. cluster.Servers.Take(cluster.Shape.Members)],
-        node => cluster.Connect([cluster.AddressOf(node, ServedProtocol.Etcd)]));
+        node => cluster.Connect([cluster.AddressOf(node, ServedProtocol.Etcd)], Bound));
 
     private static async Task DemandAgreementAsync(IReadOnlyList<ServerProcess> servers, Func<int, RpcClient> connect)
     {

@@ -33,7 +33,7 @@ internal sealed class S3Load : AwsLoad<AmazonS3Client>
 
     protected override IEnumerable<Step> Preparations =>
     [
-        static (s3, _, stop) => s3.PutBucketAsync(Bucket, stop),
+        CreateBucketAsync,
         static (s3, _, stop) => s3.PutObjectAsync(Put(LargeKey, new byte[LargeBytes]), stop),
     ];
 
@@ -68,6 +68,13 @@ internal sealed class S3Load : AwsLoad<AmazonS3Client>
         new Random((int)value).NextBytes(content);
         BinaryPrimitives.WriteInt64LittleEndian(content, value);
         return content;
+    }
+
+    // An attempt that has timed out may have created the bucket, and earlier releases refuse to create it again.
+    private static async Task CreateBucketAsync(AmazonS3Client s3, Random random, CancellationToken stop)
+    {
+        if ((await s3.ListBucketsAsync(stop)).Buckets?.Any(static one => one.BucketName == Bucket) == true) { return; }
+        await s3.PutBucketAsync(Bucket, stop);
     }
 
     private static PutObjectRequest Put(string key, byte[] content) =>
