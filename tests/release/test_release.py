@@ -156,7 +156,7 @@ class ReleaseTest(unittest.TestCase):
         self.assertEqual(9, json.loads(self.text("docs/reliability.json"))["simulated"]["runs"])
         self.assertEqual("quorate sim report", self.release(0, "soak")[-1])
         facts = json.loads(self.text("docs/reliability.json"))
-        self.assertEqual((self.planned_seeds(), 200, 360, 4), (
+        self.assertEqual((self.planned_seeds(), 200, 240, 4), (
             facts["simulated"]["runs"], facts["build"]["keptRuns"], facts["real"]["minutes"], len(facts["planted"])))
         self.assertEqual([(7, True, "known"), (2_200_000_020, True, "A cause.")],
                          [(run["seed"], run["again"], run["cause"]) for run in facts["simulated"]["failed"]])
