@@ -30,6 +30,17 @@ declare -A soak=(
   [regions]='Sites.RegionTests Sites.SiteDisasterTests Sites.StandbyDrillTests'
   [transfers]='DotnetConsumerKillTests'
   [scenarios]='ScenarioCoverageTests'
+  [sweeps]='.The_seeds_that_found_bugs_hold .Thirty_nodes_hold .The_safety_verdict_holds .An_old_region_that_serves
+    .A_standby_region_that_spreads .A_narrow_scenario_strikes .Faults_strike_by_the_rows .No_replica_is_found_to_differ
+    .A_snapshot_that_takes_long .Shards_split_by_themselves .Every_command_on_busy_keys_ends
+    .A_snapshot_replaces_an_engine .EtcdWorkloadTests.Every_seed .All_workloads_progress .A_state_that_changed_silently
+    .Members_become_ready_in_time .Whoever_dies_in_the_move .EtcdModelTests.It_ .Changed_responses_of_random_watches
+    .A_keyspace_becomes_sharded_under .A_keyspace_with_one_shard_grows .Two_processes_give_equal_traces'
+  [costs]='Tests.RequestCostTests. Tests.WriteAmplificationTests. Tests.GarbageTests. .Ten_times_the_load_keeps_most
+    .A_long_schedule_has_no_costly_backup'
+  [console]='Browser.Tests.ItemEdit Browser.Tests.Limits Browser.Tests.Live Browser.Tests.Objects Browser.Tests.Queues
+    Browser.Tests.Shell Browser.Tests.Streams Browser.Tests.Tables Browser.Tests.Traces Browser.Tests.Transactions
+    Browser.Tests.Workflow'
   [patroni]='PatroniTests'
   [kubernetes]='Tests.ControlPlane.'
   [backups]='Conformance.Tests.Backups.'
@@ -55,7 +66,7 @@ declare -A soak=(
   [bench-scripts]='BenchScriptTests'
 )
 # ".ci/run --changed" also runs the tests of these parts, if a Tested item of their project names a changed file.
-by_folder=(samples lessons lab accessibility benchmarks)
+by_folder=(samples lessons lab accessibility console benchmarks)
 # .ci/soak defines the six further parts.
 parts=$(printf '%s\n' "${!soak[@]}" seeds redis8 rabbitmq portable wine cross-publish | sort | xargs)
 
@@ -64,7 +75,7 @@ chmod 755 "$results" # One test starts the binary as another user.
 trap 'rm -rf "$results"' EXIT
 : >"$results/times"
 native=artifacts/ci/quorate
-built=
+built= installing=
 compiler=quorate-$(pwd | cksum | cut -d' ' -f1)
 
 # any FRAGMENT... and none FRAGMENT... print filters for "dotnet test".
@@ -95,9 +106,11 @@ timed() (
 # step NAME COMMAND... is the same, and records a failure, also from a background job.
 step() { timed "$@" || { echo "FAILED: $1" | tee -a "$results/failed-steps"; return 1; }; }
 
-# stage NAME [ARGUMENT...] calls the function of that name.
+# stage NAME [ARGUMENT...] calls the function of that name. It repeats the times so far, because CI shows only the end
+# of a run that it has stopped.
 stage() {
-  echo "== stage: $*"
+  cat "$results/times"
+  echo "== stage: $*, after $SECONDS s"
   local began=$SECONDS status
   "$@"
   status=$?
@@ -129,15 +142,20 @@ analyzed_build() {
     dotnet build -warnaserror -v quiet "-p:StyleRules=$PWD/eng/StyleRules/bin/Debug/net11.0/StyleRules.dll"
 }
 
-# install_and_compile [--soak] installs what the tests need beside the build, which needs none of it. It sets $built to
-# the hash of what it compiled.
-install_and_compile() {
+# begin_install_and_compile [--soak] installs what the tests need beside the build, which needs none of it. It returns
+# after the build, and sets $installing to the installation's job and $built to the hash of what it compiled.
+begin_install_and_compile() {
   built=$(hash_sources)
   step "install the tests' programs" .ci/install "$@" &
-  compile "build with the analyzers" analyzed_build
+  installing=$!
+  compile "build with the analyzers" analyzed_build || return
+  [ "$built" = "$(hash_sources)" ] || built=
+}
+
+install_and_compile() {
+  begin_install_and_compile "$@"
   local status=$?
   wait
-  [ "$built" = "$(hash_sources)" ] || built=
   return $status
 }
 

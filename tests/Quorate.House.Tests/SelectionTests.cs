@@ -26,7 +26,7 @@ public sealed class SelectionTests
     [InlineData("src/Quorate/Lab/Lessons/01.json", "Conformance", ".LessonTests.")]
     [InlineData("src/Kinds/Amqp/Verbs/Lesson/Worker.cs", "Cli", ".LessonTests.")]
     [InlineData("src/Quorate/Lab/LabHost.cs", "Browser", ".LabTests.")]
-    [InlineData("src/Quorate.Admin/Dashboard/wwwroot/pages/lab.js", "Browser", ".AccessibilityTests.")]
+    [InlineData("src/Quorate.Admin/Dashboard/wwwroot/pages/lab.js", "Browser", "Quorate.Browser.Tests.")]
     [InlineData("samples/Lock/Program.cs", "Conformance", ".SampleTests.")]
     [InlineData("samples/apps/Chat/Program.cs", "Apps", "Quorate.")]
     [InlineData("src/Quorate/Bench/Engine/New.cs", "Conformance", ".BenchTests.")]
