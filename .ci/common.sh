@@ -223,9 +223,10 @@ failure_messages() {
 }
 
 # Runs each failed test once more, alone. This only labels the failure: a test that fails sometimes may show a real bug.
+# The search for the planted bugs is deterministic and takes too long for that.
 label_failures() {
   local name binary
-  for name in $(outcomes Failed | sort -u | head -n 10); do
+  for name in $(outcomes Failed | grep -vF "${soak[planted]}" | sort -u | head -n 10); do
     binary=managed
     [[ $name == *MemoryLimit* || ! -e $results/quorate ]] || binary=native
     if trx=again tests $binary "$(assembly "$(grep -oP '^Quorate\.\w+\.Tests' <<<"$name")")" \

@@ -8,7 +8,7 @@ namespace Quorate.Simulation.Tests.Planted;
 /// <summary>Tries the seeds of planted bugs.</summary>
 internal sealed class PlantedHunt
 {
-    // Far more than the seeds of any bug need. The run's own bound counts events; within one event only a clock can tell.
+    // Far more than any seed needs. The run's own bound counts events; within one event only a clock can tell.
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(5);
 
     private readonly ImmutableArray<PlantedBug> _simulated;
@@ -66,10 +66,12 @@ internal sealed class PlantedHunt
             IsBackground = true,
         };
         thread.Start();
-        if (!thread.Join(Longest))
+        for (int watched = bug.From; !thread.Join(Longest); watched = Volatile.Read(ref seed))
         {
+            if (watched != Volatile.Read(ref seed)) { continue; }
             if (!bug.Hangs) { return TimedOut(bug, $"seed {seed}"); }
             caught = (nameof(SimCheck.Liveness), $"seed {seed} does not end: it goes round in circles");
+            break;
         }
 
         if (failure is not null) { return PlantedOutcome.Missed(bug, failure.ToString()); }
