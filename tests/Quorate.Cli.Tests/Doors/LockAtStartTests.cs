@@ -55,6 +55,11 @@ public sealed class LockAtStartTests
         await DoAsync(servers, "a", $"auth unlock --user root:{password}", $"auth disable --user root:{password}");
         await RestartAsync();
         await DoAsync(servers, "a", "kv put greeting hello");
+
+        // A member that starts with the lock does not warn. The unlock's commit is stored only with a later entry.
+        await DoAsync(servers, "a", "keyspace update default --weight 50");
+        await RestartAsync();
+        await DoAsync(servers, "a", "kv put greeting hello");
         Assert.Contains("an operator has unlocked the cluster", server.Log, StringComparison.Ordinal);
 
         async Task RestartAsync()
