@@ -433,6 +433,7 @@ internal sealed class FakeNode : INodeClient
 
         public void Dispose()
         {
+            store.ReleaseCopies(); // A waiting request may still refer to the view, and a real one then holds nothing.
             lock (node._gate) { node.OpenViews--; }
         }
     }

@@ -49,6 +49,9 @@ internal sealed class CheckedStore : IStoreWriter
     /// <summary>The store as of now, on its own.</summary>
     public CheckedStore Clone() => new(_machine, new SortedList<byte[], (byte[] Value, long Age)>(_records, ByBytes)) { _age = _age };
 
+    /// <summary>Frees the copies that lookups have returned. A later write no longer overwrites them.</summary>
+    public void ReleaseCopies() => _handedOut.Clear();
+
     /// <summary>Runs the machine's filter over everything, as a compaction into the last level does.</summary>
     public void CompactAll()
     {
