@@ -61,13 +61,16 @@ internal sealed partial class Grammar
         words.RemoveAt(mark);
         if (words.Count < mark + 2) { return; }
         int at = random.Next(mark + 1, words.Count);
+
+        // The word may become a key. A geo command must not read the scores that another command has stored there.
+        string junk = words[mark].StartsWith("GEO", StringComparison.Ordinal) ? "geojunk" : "junk";
         switch (random.Next(5))
         {
             case 0: words.RemoveAt(at); break;
             case 1: words.RemoveRange(at, words.Count - at); break;
             case 2: words.Add(words[at]); break;
-            case 3: words.Insert(at, "junk"); break;
-            default: words[at] = "junk"; break;
+            case 3: words.Insert(at, junk); break;
+            default: words[at] = junk; break;
         }
     }
 
