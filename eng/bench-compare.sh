@@ -110,14 +110,16 @@ pipeline() {
     awk -F, '{ printf "{\"per_second\": %s, \"p99_ms\": %s, \"errors\": 0}\n", $2, $7 }'
 }
 
-# read_keys: redis-benchmark cannot stop after a time, so a first run finds the number of requests.
+# read_keys: redis-benchmark cannot stop after a time, so the warm-up finds the number of requests.
+# The first run only sizes the warm-up, because it is too short for an exact rate.
 read_keys() {
   local one leader=$first requests
   for one in ${ports//,/ }; do
     [[ $(redis-cli -p "$one" info replication) != *quorate_raft_role:leader* ]] || leader=$one
   done
   pipeline set 500000 >/dev/null
-  requests=$(pipeline get 500000 | jq ".per_second * $seconds | ceil")
+  requests=$(pipeline get 500000 | jq ".per_second * $seconds / 7 | ceil")
+  requests=$(pipeline get "$requests" | jq ".per_second * $seconds | ceil")
   pipeline get "$requests"
 }
 
