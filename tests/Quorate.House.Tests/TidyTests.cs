@@ -16,7 +16,8 @@ public sealed partial class TidyTests
     [
         .. Directory.EnumerateFiles(Repository.Root, "*.md", SearchOption.AllDirectories)
             .Select(static path => Repository.Relative(Repository.Root, path))
-            .Where(static path => !path.Split('/').Any(static part => part is "bin" or "obj" or "TestResults" or ".git")),
+            .Where(static path => !path.Split('/')
+                .Any(static part => part is "bin" or "obj" or "artifacts" or "TestResults" or ".git")),
     ];
 
     [Fact]
@@ -34,7 +35,7 @@ public sealed partial class TidyTests
             .Where(static path => !Repository.Relative(Repository.Root, path).Split('/')
                 .Any(static part => part is "bin" or "obj" or "artifacts"))
             .Sum(static path => File.ReadLines(path).Count(static line => line.Length > Columns)),
-        0, 13_261);
+        0, 13_260);
 
     [Fact]
     public void Every_link_leads_to_a_page_and_a_heading_that_exist() =>
