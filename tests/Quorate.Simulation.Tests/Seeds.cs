@@ -154,6 +154,7 @@ internal static class Seeds
         ("salvage", 2300000027), // A recovery lost the whole map, and the new map assigned the same replica ids.
         ("quorum-loss", 2200064624), // The same happened without objects.
         ("salvage", 2200066632), // A leaving replica refused to list its files, and could not leave until it had.
+        ("salvage", 2200066778), // The same as 2200066632.
         ("slots", 2200067752), // A read of the first shard confirmed an old map of the cluster group.
         ("salvage", 2200068834), // A recovered volume waited for the files of a replica that had applied its removal.
         ("queues", 2200070530), // A flush at a forced change lacked the machine's buffered writes of that entry.
